@@ -272,6 +272,20 @@ def test_rclone_fetches_in_batches_and_shows_no_secret(rig, c):
     assert "hunter2" not in str(status) and not rig.server.times_logged("hunter2")
 
 
+def test_rclone_gets_the_proxy_in_either_case(tmp_path):
+    (fill(tmp_path / "bin", {"rclone": RCLONE, "files/a.txt": "Barley."}) / "rclone").chmod(0o700)
+    with Provider() as provider:
+        proxy = {"http_proxy": provider.url, "https_proxy": provider.url, "no_proxy": "*"}
+        proxy |= {name.upper(): value for name, value in proxy.items()}
+        env = {"PATH": f"{tmp_path}/bin:{os.environ['PATH']}", **proxy}
+        with Shoald(tmp_path / "data", env=env, args=options(provider, "rclone:drive:")) as server:
+            c = Followed(server, "c").create()
+            c.put("rclone:drive:")
+            assert c.sync()["documents"] == 1
+    given = (tmp_path / "bin/environment").read_text().splitlines()
+    assert {f"{name}={value}" for name, value in proxy.items()} <= set(given)
+
+
 def test_a_folder_that_rclone_cannot_list_keeps_only_its_own_documents(rig, c):
     def fail(*lines):
         fill(rig.top / "bin", {"log": "".join(json.dumps(line) + "\n" for line in lines)})

@@ -110,7 +110,7 @@ def test_the_refusal_stands_if_the_demanded_route_is_missing(rig: Rig) -> None:
 def test_the_check_makes_the_second_round() -> None:
     with vendors.Gemini() as mock:
         mock.call_members = {}  # It still demands the signature.
-        found = findings(f"{mock.url}{mock.base},generator=gemini-2.5-flash")["tools"]
+        found = findings(f"{mock.url}{mock.base},generator=gemini-flash-latest")["tools"]
     assert found["outcome"] == "fails" and "second round" in found["detail"]
 
 

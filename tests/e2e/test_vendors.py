@@ -99,7 +99,7 @@ def test_a_clients_own_member_is_refused_with_the_providers_code(running):
 
 def test_a_signature_returns_with_its_call_through_each_api(running):
     server, mocks = running
-    model = "gemini-2.5-flash"
+    model = "gemini-flash-latest"
     tools = [{"type": "function", "function": WEATHER}]
     for path, message_of in (
         ("/v1/chat/completions", lambda reply: reply["choices"][0]["message"]),

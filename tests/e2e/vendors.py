@@ -142,7 +142,7 @@ class Anthropic(Vendor):
 
 class Gemini(Vendor):
     base = "/v1beta/openai"
-    listed = ("models/gemini-2.5-flash", "models/gemini-embedding-001")
+    listed = ("models/gemini-flash-latest", "models/gemini-embedding-001")
     call_members = {"extra_content": SIGNATURE}  # noqa: RUF012
 
     def check_chat(self, body):
