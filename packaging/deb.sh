@@ -45,9 +45,11 @@ put() {
     install -D -m 644 -t "$ROOT$2" "$1"
 }
 
+# The build of an image has no git.
 changelog() {
-    printf 'shoal (%s) unstable; urgency=medium\n\n  * Built from commit %s.\n\n -- %s  %s\n' \
-        "$VERSION" "$(git rev-parse --short HEAD)" "$MAINTAINER" "$(git log -1 --format=%aD)"
+    printf 'shoal (%s) unstable; urgency=medium\n\n  * Built from %s.\n\n -- %s  %s\n' \
+        "$VERSION" "$(git log -1 --format='commit %h' 2>/dev/null || echo source)" "$MAINTAINER" \
+        "$(git log -1 --format=%aD 2>/dev/null || date -R)"
 }
 
 # What every package has in its directory of documentation.
@@ -109,8 +111,9 @@ stage_shoal-core() {
 }
 
 stage_shoal-models() {
-    local models
-    deps/models.sh build "$BUILD/bin/shoal"
+    local models output
+    output=$(sed -n 's/^SHOAL_OUTPUT_DIR:[A-Z]*=//p' "$BUILD/CMakeCache.txt")
+    deps/models.sh build "$output/bin/shoal"
     models=$(deps/models.sh path)
     put "$models/models.json" /usr/share/shoal/models
     cp --reflink=auto "$models"/*.gguf "$ROOT/usr/share/shoal/models"

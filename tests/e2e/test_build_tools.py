@@ -23,6 +23,20 @@ def test_make_ask_tells_a_slip_before_it_builds():
     assert "there is no folder it's $(not) \"here\"" in said
 
 
+def test_the_package_of_models_has_missing_ones_fetched_by_the_built_program(tmp_path):
+    """A stand-in for deps/models.sh runs the program that it is given, and then ends the script."""
+    scripts = {"packaging/deb.sh": (ROOT / "packaging/deb.sh").read_text(),
+               "deps/venv.sh": "#!/bin/sh", "deps/models.sh": '#!/bin/sh\n"$2" --version; exit 7'}
+    for name, text in scripts.items():
+        (tmp_path / name).parent.mkdir(exist_ok=True)
+        (tmp_path / name).write_text(text)
+        (tmp_path / name).chmod(0o755)
+    build = pathlib.Path(os.environ["SHOAL_TEST_DIR"]).parent
+    done = run(tmp_path / "packaging/deb.sh", build, "shoal-models",
+               env=os.environ | {"DEBFULLNAME": "Shoal", "DEBEMAIL": "root@localhost"})
+    assert done.returncode == 7 and os.environ["SHOAL_VERSION"] in done.stdout, done.stderr
+
+
 def test_cases_are_counted_and_skipped_ones_as_skipped(tmp_path):
     tests = [
         ("python", "run", "..s\n3 passed, 2 skipped, 4 deselected, 1 warning in 61.2s (0:01:01)"),
