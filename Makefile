@@ -6,6 +6,10 @@
 #   SHOAL_WERROR=ON         warnings are errors, as in CI
 #   JOBS=N                  parallel jobs (default: one per core)
 
+ifneq ($(shell uname -s),Linux)
+$(error Shoal builds only on Linux. On macOS and Windows, run "docker build -t shoal ." and see Containers in docs/packages.md)
+endif
+
 SHELL := /bin/bash
 .DEFAULT_GOAL := all
 JOBS ?= $(shell nproc)

@@ -5,6 +5,7 @@ import os
 import re
 import shutil
 import subprocess
+import sys
 import tempfile
 from pathlib import Path
 
@@ -34,6 +35,9 @@ class BuildNative(build_py):
         super().run()
         if self.editable_mode:
             return  # SHOAL_LIBRARY names the library of a build
+        if sys.platform != "linux":
+            sys.exit('Shoal builds only on Linux. On macOS and Windows, run "docker build -t '
+                     'shoal ." in a clone, and see Containers in docs/packages.md.')
         build = os.environ.get("SHOAL_BUILD")
         if not build:
             subprocess.run(["make", "portable"], cwd=ROOT, check=True)

@@ -8,6 +8,13 @@
 
 set -euo pipefail
 
+# This comes first, since the bash 3.2 of macOS cannot run what follows.
+if [[ $OSTYPE != linux* ]]; then
+    echo "Shoal builds only on Linux. On macOS and Windows, run \"docker build -t shoal .\"" \
+        "and see Containers in docs/packages.md." >&2
+    exit 1
+fi
+
 DEPS_DIR=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 SHOAL_CACHE=${SHOAL_CACHE:-${XDG_CACHE_HOME:-$HOME/.cache}/shoal}
 SHOAL_CORE=${SHOAL_CORE:-OFF}

@@ -1,5 +1,5 @@
 # A cluster of three on one machine. Each process answers clients, holds shards and runs the models;
-# any one may lose its volume. Build the image first (Containerfile), then:
+# any one may lose its volume. Build the image first (Dockerfile), then:
 #
 #   SHOALD_API_KEY=secret docker compose -f packaging/container/compose.yaml up
 #

@@ -1,0 +1,69 @@
+# An image of Shoal from this clone, for x86-64 or 64-bit ARM (docs/packages.md#containers):
+#
+#   docker build -t shoal .
+#   docker build -t shoal-core --target core .     # the database alone
+#
+# It builds the Debian packages, and installs them as packaging/container/Containerfile does.
+ARG BASE=debian:12-slim
+
+# --- the packages ---------------------------------------------------------------------------------
+
+FROM $BASE AS core-tools
+RUN apt-get update && apt-get install -y --no-install-recommends ccache file make
+WORKDIR /shoal
+COPY deps deps
+RUN SHOAL_CORE=ON deps/tools.sh
+ENV DEBFULLNAME=Shoal DEBEMAIL=root@localhost SHOAL_CACHE=/cache
+
+# The cache outlives a build, so the next one repeats no download and compiles only what changed.
+FROM core-tools AS core-packages
+COPY . .
+ARG TARGETARCH
+ARG JOBS
+RUN --mount=type=cache,id=shoal-$TARGETARCH,target=/cache make deb-core
+
+FROM core-tools AS packages
+RUN deps/tools.sh
+COPY . .
+ARG TARGETARCH
+ARG JOBS
+ARG HF_ENDPOINT
+RUN --mount=type=cache,id=shoal-$TARGETARCH,target=/cache \
+    make release && packaging/deb.sh build/release shoal shoal-models
+
+# --- the images -----------------------------------------------------------------------------------
+
+FROM $BASE AS server
+# The user has the same number in every image: volumes outlive them.
+RUN groupadd --gid 6333 shoal \
+    && useradd --uid 6333 --gid shoal --home-dir /var/lib/shoal --no-create-home \
+        --shell /usr/sbin/nologin shoal
+# A slim Debian would drop the licences of what the packages carry.
+RUN echo 'path-include /usr/share/doc/shoal*' >/etc/dpkg/dpkg.cfg.d/shoal
+# Other containers reach both ports; which of them the outside reaches is up to whoever publishes.
+ENV SHOALD_DATA=/var/lib/shoal \
+    SHOALD_HTTP=0.0.0.0:6333 \
+    SHOALD_NNG=tcp://0.0.0.0:6334
+EXPOSE 6333 6334
+HEALTHCHECK --interval=10s --timeout=5s --start-period=60s \
+    CMD ["sh", "-c", "shoal --timeout 4s status | grep -q ': ready$'"]
+ENTRYPOINT ["shoald"]
+
+FROM server AS core
+RUN --mount=type=bind,from=core-packages,source=/shoal/build/packages,target=/packages \
+    apt-get update \
+    && apt-get install -y --no-install-recommends /packages/shoal-core_*.deb ca-certificates \
+    && rm -rf /var/lib/apt/lists/*
+USER shoal
+WORKDIR /var/lib/shoal
+VOLUME /var/lib/shoal
+
+FROM server
+RUN --mount=type=bind,from=packages,source=/shoal/build/packages,target=/packages \
+    apt-get update \
+    && apt-get install -y --no-install-recommends \
+        /packages/shoal_*.deb /packages/shoal-models_*.deb ca-certificates rclone tesseract-ocr \
+    && rm -rf /var/lib/apt/lists/*
+USER shoal
+WORKDIR /var/lib/shoal
+VOLUME /var/lib/shoal
