@@ -1,5 +1,12 @@
-# Runs .ci/run for every change, and attaches the wheel and the Debian packages to a tag such as
-# v0.5.0. Both are built on Debian 12, the oldest system that the packages are for.
+# For every change: .ci/run, the README's first command on Ubuntu, the images, and the advisories
+# of the crates. A tag such as v0.5.0 also publishes:
+#
+#   the wheel and the Debian packages   with the release. Both are built on Debian 12, the oldest
+#                                       system that the packages are for
+#   the wheel                           on PyPI, which must know this workflow and its environment
+#                                       `pypi` as a trusted publisher
+#   the images, for x86-64 and ARM      as ghcr.io/OWNER/REPOSITORY:0.5.0, :0.5.0-core, :latest
+#                                       and :core
 name: CI
 
 on:
@@ -51,9 +58,99 @@ jobs:
             build/dist/*.whl
             build/packages/*.deb
 
+  first-command:
+    strategy:
+      fail-fast: false
+      matrix:
+        runner: [ubuntu-22.04, ubuntu-24.04]
+    runs-on: ${{ matrix.runner }}
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v4
+      - shell: bash
+        run: |
+          make ask FOLDER=/usr/share/common-licenses \
+            Q="When was version 2.0 of the Apache License published?" | tee answer
+          grep 'January 2004' answer
+          grep '^\[1\] .*Apache-2\.0' answer
+
+  advisories:
+    runs-on: ubuntu-24.04
+    steps:
+      - uses: actions/checkout@v4
+      - run: cargo install --locked cargo-audit
+      # deps/README.md says why this advisory does not apply.
+      - run: printf '%s\n' deps/*/Cargo.lock | xargs -n 1 cargo audit --ignore RUSTSEC-2024-0437 -f
+
+  image:
+    strategy:
+      fail-fast: false
+      matrix:
+        runner: [ubuntu-24.04, ubuntu-24.04-arm]
+    runs-on: ${{ matrix.runner }}
+    timeout-minutes: 90
+    steps:
+      - uses: actions/checkout@v4
+      - run: docker build -t shoal:core --target core .
+      - run: docker build -t shoal:whole .
+      - run: |
+          for kind in core whole; do
+            docker run --rm -i --network none --entrypoint bash "shoal:$kind" -s "$kind" \
+              <tests/packages/in_image.sh
+          done
+      - if: github.ref_type == 'tag'
+        run: docker save -o images.tar shoal:core shoal:whole
+      - if: github.ref_type == 'tag'
+        uses: actions/upload-artifact@v4
+        with:
+          name: images-${{ runner.arch }}
+          path: images.tar
+          retention-days: 1
+
+  registry:
+    if: github.ref_type == 'tag'
+    needs: [test, first-command, image]
+    runs-on: ubuntu-24.04
+    permissions:
+      packages: write
+    steps:
+      - uses: actions/download-artifact@v4
+        with:
+          pattern: images-*
+      - env:
+          TOKEN: ${{ github.token }}
+        run: |
+          name=ghcr.io/${GITHUB_REPOSITORY,,}
+          version=$name:${GITHUB_REF_NAME#v}
+          docker login ghcr.io -u "$GITHUB_ACTOR" --password-stdin <<<"$TOKEN"
+          for arch in X64 ARM64; do
+            docker load -i "images-$arch/images.tar"
+            for kind in core whole; do
+              docker tag "shoal:$kind" "$version-$kind-$arch"
+              docker push "$version-$kind-$arch"
+            done
+          done
+          docker buildx imagetools create -t "$version" -t "$name:latest" \
+            "$version"-whole-{X64,ARM64}
+          docker buildx imagetools create -t "$version-core" -t "$name:core" \
+            "$version"-core-{X64,ARM64}
+
+  pypi:
+    if: github.ref_type == 'tag'
+    needs: [test, first-command]
+    runs-on: ubuntu-24.04
+    environment: pypi
+    permissions:
+      id-token: write
+    steps:
+      - uses: actions/download-artifact@v4
+        with:
+          name: packages
+      - uses: pypa/gh-action-pypi-publish@release/v1
+
   release:
     if: github.ref_type == 'tag'
-    needs: test
+    needs: [test, first-command]
     runs-on: ubuntu-24.04
     permissions:
       contents: write
