@@ -26,6 +26,7 @@ struct chunk_places {
 };
 
 /* One document of a request, or one part of a large document. */
+/* NOLINTNEXTLINE(clang-analyzer-optin.performance.Padding): the members are grouped by use. */
 struct document_in {
     /* The caller sets these. Only the id and one of `text` and `data` are required. A hash with
      * `reuses_ocr` or with `file` stands for them. */

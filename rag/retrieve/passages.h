@@ -50,22 +50,22 @@ struct passage {
     struct slice text;
     struct slice context; /* that the text begins with, and that stands before it in the document */
     struct slice source;  /* the document's address; empty: not known */
-    struct slice metadata;   /* the document's, as a JSON object; empty: none */
-    struct slice shown;      /* the fields of it that a model reads (passage_metadata.h) */
-    bool has_large_metadata; /* It is over PASSAGE_METADATA_MAX, and so is left out. */
-    uint64_t begin, end;     /* of the text, without its context, in the document's plain text */
-    uint64_t page, line;     /* of the source, from 1, where it begins; 0: not known */
-    uint64_t last_page;      /* on which it ends; only a context sets it */
+    struct slice metadata; /* the document's, as a JSON object; empty: none */
+    struct slice shown;    /* the fields of it that a model reads (passage_metadata.h) */
+    uint64_t begin, end;   /* of the text, without its context, in the document's plain text */
+    uint64_t page, line;   /* of the source, from 1, where it begins; 0: not known */
+    uint64_t last_page;    /* on which it ends; only a context sets it */
     const struct passage_box *boxes; /* that its text fills; in a citation, its quotes */
     size_t boxes_len;
-    struct slice spans;   /* as its payload has them (spans.h); empty: none */
-    struct slice blocks;  /* as its payload has them; see passage_blocks() */
-    struct parts parts;   /* of its text; passages_find() sets them */
-    struct slice place;   /* the words of its path, and its title, as the models are shown them */
-    float overlap;        /* 0..1: how much of the question its place and text have */
-    float topic;          /* 0..1: the same for the topic of the conversation */
-    float logit;          /* of its best snippet or its whole, by the reranker; NaN: not read */
-    struct slice snippet; /* the part of the text that answers best; empty: it was not read */
+    struct slice spans;  /* as its payload has them (spans.h); empty: none */
+    struct slice blocks; /* as its payload has them; see passage_blocks() */
+    struct parts parts;  /* of its text; passages_find() sets them */
+    struct slice place;  /* the words of its path, and its title, as the models are shown them */
+    float overlap;       /* 0..1: how much of the question its place and text have */
+    float topic;         /* 0..1: the same for the topic of the conversation */
+    float logit;         /* of its best snippet or its whole, by the reranker; NaN: not read */
+    bool has_large_metadata;    /* Its metadata is over PASSAGE_METADATA_MAX, and so is left out. */
+    struct slice snippet;       /* the part of the text that answers best; empty: it was not read */
     struct slice asked_heading; /* It says what was asked (heading_match.h); empty: none does. */
     struct slice quote;         /* of the text, what the question is about; empty: not looked for */
     float signals[SIGNALS];     /* what each adds to its rank (signals.h) */

@@ -4,12 +4,12 @@
 
 /* A filter refuses unknown keys at every level. */
 #define CLOSED(...) JSON_TYPE(.is_closed = true, JSON_MEMBERS(__VA_ARGS__))
-#define BOUNDS(of)                                                          \
-    { JSON_FIELD_BY_OPT("lt", *of), .description = "Less than this." },     \
-        { JSON_FIELD_BY_OPT("lte", *of), .description = "At most this." },  \
-        { JSON_FIELD_BY_OPT("gt", *of), .description = "More than this." }, \
-    {                                                                       \
-        JSON_FIELD_BY_OPT("gte", *of), .description = "At least this."      \
+#define BOUNDS(of)                                                            \
+    { JSON_FIELD_BY_OPT("lt", *(of)), .description = "Less than this." },     \
+        { JSON_FIELD_BY_OPT("lte", *(of)), .description = "At most this." },  \
+        { JSON_FIELD_BY_OPT("gt", *(of)), .description = "More than this." }, \
+    {                                                                         \
+        JSON_FIELD_BY_OPT("gte", *(of)), .description = "At least this."      \
     }
 
 const struct json_type filter_path_type = {
@@ -138,7 +138,7 @@ static const struct json_type path_rules_type = {
 
 #define CONDITION(title, key, of, text)           \
     JSON_TYPE(.name = (title), .is_closed = true, \
-              JSON_MEMBERS({ JSON_FIELD_BY(key, *of), .description = (text) }))
+              JSON_MEMBERS({ JSON_FIELD_BY(key, *(of)), .description = (text) }))
 const struct json_type filter_condition_type = {
     .name = "Condition",
     JSON_CHOICES(&field_type,

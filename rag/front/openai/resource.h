@@ -47,7 +47,7 @@ struct resource_query {
 
 /* clang-format off */
 #define PAGE_KEYS(most)                                                                          \
-    { JSON_FIELD_OPT("limit", struct resource_query, limit), .min = 1, .max = most,              \
+    { JSON_FIELD_OPT("limit", struct resource_query, limit), .min = 1, .max = (most),              \
       .description = "The length of a page." },                                                  \
     { WORD_KEY("order", struct resource_query, is_ascending, "desc", "asc"),                     \
       .description = "By default the newest comes first." },                                     \

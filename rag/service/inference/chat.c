@@ -11,6 +11,7 @@
 #include "rag/service/inference/questions.h"
 #include "server/service/request.h"
 
+#include <assert.h>
 #include <inttypes.h>
 #include <string.h>
 
@@ -645,6 +646,7 @@ enum shoal_err chat_complete(struct call *call, const struct chat_request *reque
     out->choices = arena_array(call->arena, answers_len(request), sizeof(*out->choices));
     TRY_ALLOC(out->choices);
     TRY(chat_target_find(call, request, &target));
+    assert(target.name != NULL);
     out->model = target.name;
     run.models = target.models;
     if (call->collection == NULL) {

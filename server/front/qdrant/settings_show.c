@@ -125,7 +125,7 @@ static bool has_zones(const void *collection)
 
 /* A row that is not computed shows the setting of its name as that was given. Otherwise it is left
  * out, unless it has a default. */
-#define OR_DEFAULT(key, type, json) JSON_FIELD_BY(key, *type), .of = (json)
+#define OR_DEFAULT(key, type, json) JSON_FIELD_BY(key, *(type)), .of = (json)
 
 static void put_rows(struct json_writer *w, const struct json_type *t, const void *collection)
 {
