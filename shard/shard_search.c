@@ -129,7 +129,9 @@ static enum shoal_err apply_filter(struct search *s, struct errbuf *why)
         .space = s->q->space,
         .distance = s->space.distance,
     };
-    search__allow_lazy(s, &forms);
+    if (s->space.kind != VECTOR_MULTI) { /* No curve says what a wider search of these finds. */
+        search__allow_lazy(s, &forms);
+    }
     enum shoal_err rc = filter_rows_cached(s->shard, s->q->filter, &forms, s->q->deadline_ns, &s->g,
                                            &s->matched, &s->trace, why);
     if (rc != SHOAL_OK) {

@@ -171,6 +171,24 @@ def test_a_sample_draws_from_all_matches_alike(nodes, points):
     assert drawn.total() == 2000 and all(280 < drawn[i] < 520 for i in range(5)), drawn
 
 
+def test_multivectors_find_as_much_as_under_an_index(nodes):
+    r = random.Random(SEED + 5)
+    path = "/collections/multi"
+    ok(nodes[0], "PUT", path, {"shard_number": 1, "vectors": {
+        "size": DIM, "distance": "Dot", "multivector_config": {"comparator": "max_sim"}}})
+    ok(nodes[0], "PUT", f"{path}/index?wait=true", {"field_name": "m", "field_schema": "integer"})
+    ok(nodes[0], "PUT", f"{path}/points?wait=true", {"points": [
+        {"id": n, "vector": [vector(r), vector(r)], "payload": {"n": n % 5, "m": n % 5}}
+        for n in range(2 * POINTS)]})
+    ok(nodes[0], "POST", "/v1/collections/multi/optimize?timeout=100", {})
+    for _ in range(20):
+        query = [vector(r), vector(r)]
+        plain, indexed = (ok(nodes[0], "POST", f"{path}/points/query", {
+            "query": query, "filter": {"must": [{"key": key, "match": {"value": 0}}]}})
+            for key in "nm")
+        assert plain == indexed
+
+
 def test_only_a_caller_who_reads_all_and_asks_for_it_gets_an_estimate(nodes):
     path = "/collections/many"
     ok(nodes[0], "PUT", path, {"vectors": {}, "shard_number": 1, "replication_factor": 1})
