@@ -196,8 +196,13 @@ def test_the_zones_of_both_hold(tmp_path: pathlib.Path) -> None:
 
 
 def test_the_audit_log_names_both_and_no_key(server: Shoald) -> None:
-    assert call(server, acting(KEY, tenant="acme", user="a b"), "GET", "/metrics")[0] == 403
     log = server.data.with_name("audit")
-    until(lambda: "operator for acme/a%20b" in [
-        json.loads(line)["who"] for line in log.read_text().split("\n")[:-1]])
+
+    def is_logged() -> bool:
+        """The log takes only so many refusals a second, and the tests above cause many."""
+        assert call(server, acting(KEY, tenant="acme", user="a b"), "GET", "/metrics")[0] == 403
+        return "operator for acme/a%20b" in [
+            json.loads(line)["who"] for line in log.read_text().split("\n")[:-1]]
+
+    until(is_logged)
     assert KEY not in log.read_text()
