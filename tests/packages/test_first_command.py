@@ -27,6 +27,17 @@ build/bin/shoal ask /usr/share/common-licenses "Who publishes the GNU General Pu
 make >../again.log 2>&1
 cp build/release/compile_commands.json ..
 """
+# libcurl4-gnutls-dev conflicts with the package that deps/packages.txt names for libcurl.
+ON_A_USED_MACHINE = f"""
+apt-get update -qq
+apt-get install -y -qq --no-install-recommends libcurl4-gnutls-dev >/dev/null
+echo "deb [trusted=yes] file:/gone ./" >/etc/apt/sources.list.d/gone.list
+if apt-get update -qq; then exit 1; fi
+installed() {{ dpkg-query -W -f '${{db:Status-Status}} ${{Package}}\\n' | grep ^installed | sort; }}
+installed >/srv/before
+{SCRIPT}
+installed | comm -23 /srv/before - >/srv/removed
+"""
 AS_USER = ["setpriv", "--reuid=1000", "--regid=1000", "--clear-groups"]
 CERTIFICATES = "/srv/certificates.pem"
 TRUSTING = ("SSL_CERT_FILE", "CURL_CA_BUNDLE", "PIP_CERT", "CARGO_HTTP_CAINFO", "CONDA_SSL_VERIFY",
@@ -45,7 +56,7 @@ def check(printed, home, hub):
             assert re.findall(r" -O\d", command["command"])[-1] == " -O3"
 
 
-def in_debian(release, folder, hub, *prefix, with_micromamba):
+def in_debian(release, folder, hub, *prefix, with_micromamba, script=SCRIPT):
     """The system has git and make, and nothing else that the build needs."""
     clone = folder / "given"
     subprocess.run(["git", "clone", "-q", "--bare", ROOT, clone], check=True)
@@ -60,7 +71,7 @@ def in_debian(release, folder, hub, *prefix, with_micromamba):
         for owned in home, clone:
             os.chown(owned, 1000, 1000)
     variables = dict.fromkeys(TRUSTING, CERTIFICATES) | {"HF_ENDPOINT": hub.url}
-    return system.run(*prefix, "bash", "-ec", SCRIPT, "-", "/given", **variables), home
+    return system.run(*prefix, "bash", "-ec", script, "-", "/given", **variables), home
 
 
 def test_this_system(tmp_path):
@@ -77,10 +88,14 @@ def test_debian_11_with_cargo_and_cmake_of_conda_forge(tmp_path):
         check(*in_debian("bullseye", tmp_path, hub, with_micromamba=True), hub)
 
 
-def test_debian_13_when_a_pinned_commit_is_gone(tmp_path):
+def test_debian_13_with_a_dead_source_a_conflicting_package_and_a_lost_commit(tmp_path):
     with Mirror() as hub:
         hub.gone = {PINNED["ibm-granite/granite-embedding-97m-multilingual-r2"]}
-        check(*in_debian("trixie", tmp_path, hub, with_micromamba=False), hub)
+        printed, home = in_debian("trixie", tmp_path, hub, with_micromamba=False,
+                                  script=ON_A_USED_MACHINE)
+        check(printed, home, hub)
+    assert "libcurl4-gnutls-dev" in (home / "before").read_text()
+    assert (home / "removed").read_text() == ""
 
 
 def test_without_root(tmp_path):
