@@ -1,11 +1,11 @@
 # For every change: .ci/run, the README's first command on Ubuntu, the images, and the advisories
-# of the crates. A tag such as v0.5.0 also publishes:
+# of the crates. A tag such as v0.6.0 also publishes:
 #
 #   the wheel and the Debian packages   with the release. Both are built on Debian 12, the oldest
 #                                       system that the packages are for
 #   the wheel                           on PyPI, which must know this workflow and its environment
 #                                       `pypi` as a trusted publisher
-#   the images, for x86-64 and ARM      as ghcr.io/OWNER/REPOSITORY:0.5.0, :0.5.0-core, :latest
+#   the images, for x86-64 and ARM      as ghcr.io/OWNER/REPOSITORY:0.6.0, :0.6.0-core, :latest
 #                                       and :core
 name: CI
 

@@ -19,7 +19,8 @@
 #define CLUSTER_0_3 3U
 #define CLUSTER_0_4 4U
 #define CLUSTER_0_5 5U
-#define CLUSTER_VERSION_OWN CLUSTER_0_5
+#define CLUSTER_0_6 6U
+#define CLUSTER_VERSION_OWN CLUSTER_0_6
 
 /* Prints the command that raises the version to this build's. It is refused with SHOAL_ECONFLICT
  * unless the map still has this epoch, because another node may have joined. */

@@ -94,21 +94,21 @@ static void count_member(const struct directory *d, const struct catalog_node *n
     }
 }
 
-static struct oldest find_oldest(const struct directory *d)
+/* `recorded` is the catalog's version, which stands for all members. With 0, each counts. */
+static struct oldest find_oldest(const struct directory *d, uint32_t recorded)
 {
     assert(mutex_is_held(&d->mutex));
     const struct catalog_map *m = d->map;
     const struct catalog_node home = { .identity = m->group.home_identity,
                                        .name = m->group.home_url };
-    struct oldest o = { .release = m->cluster_version != 0 ? m->cluster_version
-                                                           : CLUSTER_VERSION_OWN,
+    struct oldest o = { .release = recorded != 0 ? recorded : CLUSTER_VERSION_OWN,
                         .role = "",
                         .name = "the cluster",
                         .state = "is still being upgraded" };
-    for (size_t i = 0; i < m->nodes_len && m->cluster_version == 0; i++) {
+    for (size_t i = 0; i < m->nodes_len && recorded == 0; i++) {
         count_member(d, &m->nodes[i], &o);
     }
-    if (m->cluster_version == 0 && catalog_shard_on(&m->group.seats, 0) != NULL) {
+    if (recorded == 0 && catalog_shard_on(&m->group.seats, 0) != NULL) {
         count_member(d, &home, &o);
     }
     const uint64_t now_ns = clock_mono_ns(d->config.clock);
@@ -137,7 +137,7 @@ static void lock_after_meeting(struct directory *d)
 uint32_t directory_version(struct directory *d)
 {
     lock_after_meeting(d);
-    const uint32_t version = find_oldest(d).release;
+    const uint32_t version = find_oldest(d, d->map->cluster_version).release;
     mutex_unlock(&d->mutex);
     return version;
 }
@@ -150,7 +150,7 @@ enum shoal_err directory_require(struct directory *d, uint32_t version, const ch
         directory_gossip(d); /* The last node may have come back just now. */
     }
     lock_after_meeting(d);
-    const struct oldest o = find_oldest(d);
+    const struct oldest o = find_oldest(d, d->map->cluster_version);
     if (o.release < version) {
         rc = err_set_about(why, ERR_ABOUT_REQUEST, SHOAL_EUNAVAILABLE,
                            "%s: upgrade all processes to 0.%u.0 or later first; %s%s %s", what,
@@ -180,13 +180,18 @@ bool directory_may_raise_version(struct directory *d, const struct catalog_map *
 {
     const bool is_alone = m->nodes_len == 0 ||
                           (m->nodes_len == 1 && directory_is_self(d, &m->nodes[0]));
-    if (is_alone || m->cluster_version >= CLUSTER_VERSION_OWN ||
-        directory_version(d) < CLUSTER_VERSION_OWN) {
+    if (is_alone || m->cluster_version >= CLUSTER_VERSION_OWN) {
+        return false;
+    }
+    lock_after_meeting(d);
+    const uint32_t heard = find_oldest(d, 0).release;
+    mutex_unlock(&d->mutex);
+    if (heard < CLUSTER_VERSION_OWN) {
         return false;
     }
     directory_gossip(d);
     mutex_lock(&d->mutex);
-    bool may = d->map->epoch == m->epoch && find_oldest(d).release == CLUSTER_VERSION_OWN;
+    bool may = d->map->epoch == m->epoch && find_oldest(d, 0).release == CLUSTER_VERSION_OWN;
     for (size_t i = 0; i < m->nodes_len && may; i++) {
         may = directory_is_self(d, &m->nodes[i]) ||
               directory__member_release(d, identity_number(m->nodes[i].identity)).answers;

@@ -506,11 +506,30 @@ static void test_earlier_nodes_are_known_until_the_last_is_upgraded(void **state
     assert_non_null(strstr(why.text, "node a runs an earlier version"));
     assert_false(directory_may_raise_version(d, world.map));
     upgrade(d, "{\"release\":5}");
+    until(directory_version(d) == CLUSTER_0_5);
+    assert_false(directory_may_raise_version(d, world.map));
+    upgrade(d, "{\"release\":6}");
     until(directory_may_raise_version(d, world.map));
     die('c');
     until(!directory_may_raise_version(d, world.map));
     die(0);
     directory_note_release(d, CLUSTER_0_4, "worker w");
+    assert_false(directory_may_raise_version(d, world.map));
+    directory_close(d);
+}
+
+static void test_a_recorded_version_is_raised_by_the_next_upgrade(void **state)
+{
+    (void)state;
+    world.map->cluster_version = CLUSTER_0_5;
+    struct directory *d = open_directory("tcp://a", NULL);
+    assert_int_equal(directory_wait(d, 0, in(60 * SECONDS)), SHOAL_OK);
+    upgrade(d, "{\"release\":5}");
+    assert_false(directory_may_raise_version(d, world.map));
+    upgrade(d, "{\"release\":6}");
+    until(directory_may_raise_version(d, world.map));
+    assert_int_equal(directory_version(d), CLUSTER_0_5);
+    directory_note_release(d, CLUSTER_0_5, "gateway g");
     assert_false(directory_may_raise_version(d, world.map));
     directory_close(d);
 }
@@ -558,6 +577,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_a_change_whose_answer_was_lost_is_made_once, begin,
                                         end),
         cmocka_unit_test_setup_teardown(test_without_a_leader_a_change_fails_in_time, begin, end),
+        cmocka_unit_test_setup_teardown(test_a_recorded_version_is_raised_by_the_next_upgrade,
+                                        begin, end),
         cmocka_unit_test_setup_teardown(
             test_a_change_is_made_after_a_partition_has_left_connections_dead, begin, end),
         cmocka_unit_test_setup_teardown(test_the_next_start_knows_the_copies, begin, end),
