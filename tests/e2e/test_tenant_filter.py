@@ -156,7 +156,8 @@ def test_documents_are_held(server):
                        "documents/list": {}, "tables": {}}.items():
         assert not passes(server, f"{d}/{path}", body), path
         assert passes(server, f"{d}/{path}", {**body, "filter": own}), path
-    assert not passes(server, f"{d}/documents/delete", {"filter": {"must": [FIRST]}})
+    assert not passes(server, f"{d}/documents/delete",
+                      {"filter": {"must": [{**FIRST, "key": "metadata.n"}]}})
     assert not passes(server, f"{d}/ask", {"question": "When does the quay open?"})
     assert not passes(server, f"{d}/sql", {"query": "select 1"})
     assert not passes(server, "/v1/chat/completions", {
