@@ -15,16 +15,17 @@ from hub_mirror import PINNED, Mirror
 from python_package import ROOT
 
 # Bash prints the CPU time of the whole command in the end. The second question meets the process
-# that the quick build has started.
+# that the quick build has started. `make` fetches the models that no question has needed.
 SCRIPT = """
 unset MAKELEVEL MAKEFLAGS MFLAGS # of a make that runs this test
 git -c safe.directory='*' clone -q "$1" shoal
 cd shoal
 make ask FOLDER=/usr/share/common-licenses Q="When was version 2.0 of the Apache License published?"
 times
-build/bin/shoal --json model list >../models.json
+build/bin/shoal --json model list >../models-first.json
 build/bin/shoal ask /usr/share/common-licenses "Who publishes the GNU General Public License?" >&2
 make >../again.log 2>&1
+build/bin/shoal --json model list >../models.json
 cp build/release/compile_commands.json ..
 """
 # libcurl4-gnutls-dev conflicts with the package that deps/packages.txt names for libcurl.
@@ -44,13 +45,17 @@ TRUSTING = ("SSL_CERT_FILE", "CURL_CA_BUNDLE", "PIP_CERT", "CARGO_HTTP_CAINFO", 
             "MAMBA_SSL_VERIFY", "REQUESTS_CA_BUNDLE")  # fmt: skip
 
 
+def fetched(listing):
+    return {model["source"] for model in json.loads(listing.read_text()) if model["path"]}
+
+
 def check(printed, home, hub):
     print(printed)
     assert re.search(r"January 2004.*\[1\] .*Apache-2\.0", printed, re.DOTALL)
-    listed = json.loads((home / "models.json").read_text())
-    assert {model["source"] for model in listed if model["path"]} == set(PINNED)
+    assert "HuggingFaceTB/SmolLM2-360M-Instruct" in fetched(home / "models-first.json")
+    assert fetched(home / "models.json") == set(PINNED)
     assert len(hub.storage_asked) >= len(PINNED)
-    assert (home / "again.log").read_text().endswith("ninja: no work to do.\n")
+    assert "ninja: no work to do.\n" in (home / "again.log").read_text()
     for command in json.loads((home / "compile_commands.json").read_text()):
         if re.search(r"/(index|slm/kernel)/\w+\.c$", command["file"]):
             assert re.findall(r" -O\d", command["command"])[-1] == " -O3"
