@@ -151,6 +151,18 @@ static float share_of_question(struct slice keywords, float overlap)
     return fminf(1, overlap * fmaxf(1, len / KEYWORDS_ENOUGH));
 }
 
+/* Returns the match that three quarters of the candidates reach, and eight at least. */
+static float common_match(const struct signal_scoring *s)
+{
+    float matches[PASSAGES_CANDIDATES_MAX] = { 0 };
+    for (size_t i = 0; i < s->len; i++) {
+        matches[i] = s->list[i].signals[SIGNAL_WORDS];
+    }
+    qsort(matches, s->len, sizeof(*matches), compare_falling);
+    const size_t most = s->len * 3 / 4;
+    return matches[most > WORDS_RIVAL_RANK ? most - 1 : WORDS_RIVAL_RANK - 1];
+}
+
 /* BM25 knows how rare a word is in the collection. The overlap forgives typing errors, and prefers
  * a passage with all of the words to one that repeats a few. To a model, one version or part number
  * is like another, so those of the question count on their own. */
@@ -173,11 +185,15 @@ static void scale_words(const struct signal_scoring *s, float weight)
                   powf(share_of_question(s->keywords, best_overlap), WORDS_POWER);
     }
     for (struct passage *p = s->list; p < s->list + s->len; p++) {
+        p->signals[SIGNAL_WORDS] = (1 - OVERLAP_PART) * p->signals[SIGNAL_WORDS] / best +
+                                   OVERLAP_PART * p->overlap;
+    }
+    /* Words that most candidates have would only sink the few that say it in other words. */
+    const float common = has_vectors ? common_match(s) : 0;
+    for (struct passage *p = s->list; p < s->list + s->len; p++) {
         const bool has_code = code_is_in(s->query->text, p->text) ||
                               code_is_in(s->query->text, p->section);
-        const float match = (1 - OVERLAP_PART) * p->signals[SIGNAL_WORDS] / best +
-                            OVERLAP_PART * p->overlap;
-        p->signals[SIGNAL_WORDS] = weight * match +
+        p->signals[SIGNAL_WORDS] = weight * fmaxf(0, p->signals[SIGNAL_WORDS] - common) +
                                    (has_code ? calibration.ranking.code_weight : 0);
         p->signals[SIGNAL_NAME] *= calibration.ranking.name_weight / best_name;
     }

@@ -90,15 +90,21 @@ def test_a_search_of_prose_is_ranked_as_for_an_answer(server):
 
 
 def test_common_words_do_not_push_the_nearest_passage_out_of_the_first_three(server):
-    rooms = ("garden", "cellar", "workshop", "sauna", "playground", "laundry", "lift", "terrace")
-    rule = "Keep it tidy, and help the caretaker by reporting any damage. Each flat books it."
+    """Names of two words make the BM25 scores differ a little."""
+    rooms = ("garden", "cellar", "workshop", "sauna", "playground", "lift", "laundry room",
+             "roof terrace", "bicycle shed", "guest room", "parking space", "post box",
+             "notice board", "common kitchen")
+    rule = ("Keep it tidy, and help the caretaker by reporting any damage. "
+            "Each flat books it at the office.")
     texts = {r: f"# The {r}\n\nAll residents of the flat may use the {r}. {rule}" for r in rooms}
-    texts["pests"] = "# Pests\n\nRats, mice and cockroaches are dealt with by an exterminator."
+    texts["pests"] = ("# Pests\n\nRats, mice and cockroaches are dealt with by an exterminator, "
+                      "at no cost. Call 555 0142.")
+    texts["deposit"] = "# Deposit\n\nThe deposit is returned within forty days."
     path = "/v1/collections/house"
     server.ok("PUT", path, {})
     documents = [{"id": n, "text": text, "type": "text/markdown"} for n, text in texts.items()]
     server.ok("PUT", f"{path}/documents", {"documents": documents}, timeout=60)
-    body = {"text": "help, there are rodents in my flat", "rerank": True, "limit": 9}
+    body = {"text": "help, there are rodents in my flat", "rerank": True, "limit": 16}
     found = server.ok("POST", f"{path}/search", body)["passages"]
     nearest = max(found, key=lambda p: p["score"])
     assert nearest["document"] == "pests" and nearest in found[:3]
