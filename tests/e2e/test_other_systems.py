@@ -34,7 +34,8 @@ def test_the_scripts_name_the_image(system, script):
 
 
 def test_pip_names_the_image(tmp_path):
-    script = "import runpy, setuptools, sys; sys.platform = 'win32'; runpy.run_path('setup.py')"
+    script = ("import runpy, setuptools, sys, sysconfig; sysconfig.get_config_vars(); "
+              "sys.platform = 'win32'; runpy.run_path('setup.py')")
     done = run(sys.executable, "-c", script, "-q", "build_py", "--build-lib", tmp_path,
                SHOAL_BUILD=str(tmp_path))  # fmt: skip
     assert done.returncode == 1 and ADVICE in done.stderr
