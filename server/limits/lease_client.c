@@ -375,16 +375,20 @@ static void ask_redis(struct lease_client *c, size_t len)
 
 /* --- the job ---------------------------------------------------------------------------------- */
 
+static size_t count_gateways(struct lease_client *c, const struct catalog_map *m)
+{
+    const size_t gateways = follow_nodes(c, m);
+    /* Redis is only named when there are other gateways. */
+    return c->redis != NULL && gateways == 1 ? 2 : gateways;
+}
+
 static enum shoal_err run(void *arg, struct errbuf *why)
 {
     struct lease_client *c = arg;
     struct limiter *limiter = c->config.limiter;
     SCOPED(catalog_map_unref) struct catalog_map *m = directory_map(c->config.directory);
     (void)why;
-    size_t gateways = follow_nodes(c, m);
-    if (c->redis != NULL && gateways == 1) {
-        gateways = 2; /* Redis is only named when there are other gateways. */
-    }
+    const size_t gateways = count_gateways(c, m);
     limiter_set_gateways(limiter, gateways);
     size_t len = gateways == 1 ? 0 : BATCH;
     while (len == BATCH) {
@@ -468,6 +472,9 @@ enum shoal_err lease_client_new(const struct lease_client_config *config, struct
                              .arg = &c->job,
                              .group = directory_jobs(config->directory),
                              .follows_catalog = true };
+    /* A request that comes before the job's first run must not get a budget of its own. */
+    SCOPED(catalog_map_unref) struct catalog_map *m = directory_map(config->directory);
+    limiter_set_gateways(config->limiter, count_gateways(c, m));
     limiter_set_lease_job(config->limiter, &c->job);
     TRY(job_start(&c->job, why));
     TRY(job_start(&c->watch, why));

@@ -10,9 +10,8 @@ from pathlib import Path
 
 import pytest
 from needs import need_program
-from shoald import BIN, Shoald, scaled
+from shoald import BIN, Shoald, scaled, until
 from test_limits_store import Redis
-from test_limits_store import check as check_limit
 
 UNSHARE = ["unshare", "--net", "--mount"]
 TLS = Path(__file__).parents[1] / "tls"
@@ -65,11 +64,12 @@ def check(folder: Path, network: str) -> None:
             ask_status("localhost", server.nng, f"?ca={ca}&cert={cert}&key={key}")
     redis = Redis(folder)
     store = ["--limits-store", redis.url.replace("127.0.0.1", "localhost")]
+    exact = {"key": "k", "limits": "r=requests:2/h,exact"}  # 503 until the store has answered
     for i, host in enumerate(LOOPBACK):
         redis.start(host)
         try:
             with Shoald(folder / f"limits{i}", args=store) as server:
-                assert check_limit(server, "k", "r=requests:2/h,exact")["allowed"]
+                until(lambda: server.call("POST", "/v1/limits/check", exact)[0] == 200, [server])
             assert "kept by a Redis server" in (folder / f"limits{i}.log").read_text(), host
         finally:
             redis.stop()
