@@ -51,8 +51,8 @@ def skewed(node):
 
 
 def backups(node):
-    return {b["name"]: datetime.datetime.fromisoformat(b["created"]).timestamp()
-            for b in node.ok("GET", "/v1/snapshots")}
+    return {b["name"]: datetime.datetime.fromisoformat(b["created"].replace("Z", "+00:00"))
+            .timestamp() for b in node.ok("GET", "/v1/snapshots")}
 
 
 def test_one_clock_of_three_deletes_and_resets_nothing(tmp_path):
