@@ -6,6 +6,7 @@ import socket
 import ssl
 import subprocess
 import sys
+import uuid
 from pathlib import Path
 
 import pytest
@@ -32,6 +33,14 @@ def reached_at(address: str) -> list[str]:
 def ask_status(host: str, nng: str, query: str = "") -> None:
     url = f"shoal://{host}:{nng.rpartition(':')[2]}{query}"
     subprocess.run([BIN / "shoal", "--url", url, "status"], check=True, stdout=subprocess.DEVNULL)
+
+
+def check_exact_limit(server):
+    """None until the store has answered. Each try has a budget of its own."""
+    body = {"key": uuid.uuid4().hex, "limits": "r=requests:2/h,exact"}
+    status, reply = server.call("POST", "/v1/limits/check", body)
+    assert status in (200, 503), reply
+    return reply["result"] if status == 200 else None
 
 
 def check(folder: Path, network: str) -> None:
@@ -64,12 +73,11 @@ def check(folder: Path, network: str) -> None:
             ask_status("localhost", server.nng, f"?ca={ca}&cert={cert}&key={key}")
     redis = Redis(folder)
     store = ["--limits-store", redis.url.replace("127.0.0.1", "localhost")]
-    exact = {"key": "k", "limits": "r=requests:2/h,exact"}  # 503 until the store has answered
     for i, host in enumerate(LOOPBACK):
         redis.start(host)
         try:
             with Shoald(folder / f"limits{i}", args=store) as server:
-                until(lambda: server.call("POST", "/v1/limits/check", exact)[0] == 200, [server])
+                assert until(lambda: check_exact_limit(server), [server])["allowed"]
             assert "kept by a Redis server" in (folder / f"limits{i}.log").read_text(), host
         finally:
             redis.stop()
