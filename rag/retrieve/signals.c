@@ -151,14 +151,20 @@ static float share_of_question(struct slice keywords, float overlap)
     return fminf(1, overlap * fmaxf(1, len / KEYWORDS_ENOUGH));
 }
 
-/* Returns the match that three quarters of the candidates reach, and eight at least. */
+/* Writes the candidates' word signals to `out`, highest first. */
+static void sort_word_signals(const struct signal_scoring *s, float *out)
+{
+    for (size_t i = 0; i < s->len; i++) {
+        out[i] = s->list[i].signals[SIGNAL_WORDS];
+    }
+    qsort(out, s->len, sizeof(*out), compare_falling);
+}
+
+/* Returns the lower quartile of the word signals, but at most the eighth highest. */
 static float common_match(const struct signal_scoring *s)
 {
     float matches[PASSAGES_CANDIDATES_MAX] = { 0 };
-    for (size_t i = 0; i < s->len; i++) {
-        matches[i] = s->list[i].signals[SIGNAL_WORDS];
-    }
-    qsort(matches, s->len, sizeof(*matches), compare_falling);
+    sort_word_signals(s, matches);
     const size_t most = s->len * 3 / 4;
     return matches[most > WORDS_RIVAL_RANK ? most - 1 : WORDS_RIVAL_RANK - 1];
 }
@@ -173,12 +179,11 @@ static void scale_words(const struct signal_scoring *s, float weight)
     float best_name = NAME_SCORE_FULL;
     bool has_vectors = false;
     for (size_t i = 0; i < s->len; i++) {
-        scores[i] = s->list[i].signals[SIGNAL_WORDS];
         best_overlap = fmaxf(best_overlap, s->list[i].overlap);
         best_name = fmaxf(best_name, s->list[i].signals[SIGNAL_NAME]);
         has_vectors = has_vectors || s->list[i].signals[SIGNAL_VECTORS] > 0;
     }
-    qsort(scores, s->len, sizeof(*scores), compare_falling);
+    sort_word_signals(s, scores);
     const float best = scores[0] > 0 ? scores[0] : 1;
     if (has_vectors) {
         weight *= sqrtf(1 - scores[WORDS_RIVAL_RANK - 1] / best) *
