@@ -1,8 +1,7 @@
-"""Several operations in one request leave what they would leave one by one, and are faster."""
+"""Several operations in one request leave what they would leave one by one, in fewer commits."""
 
 import os
 import random
-import time
 
 import pytest
 from shoald import Shoald, layouts
@@ -97,14 +96,20 @@ def test_nothing_is_written_behind_what_fails(server):
     assert changed == [3, 4]
 
 
+def commits(server, name):
+    """Each batch that a shard applies is one commit, and waits for the disk once."""
+    return sum(float(line.split()[-1]) for line in server.ok("GET", "/metrics").splitlines()
+               if line.startswith("shoal_shard_apply_seconds_count{") and f'"{name}"' in line)
+
+
 def test_a_batch_does_not_wait_for_the_disk_with_each_operation(server):
     path, many = create(server, "fast"), 400
     server.ok("PUT", f"{path}/points?wait=true", {"points": points(range(many))})
     operations = [{"set_payload": {"payload": {"x": 1}, "points": [i]}} for i in range(many)]
-    begin = time.monotonic()
+    before = commits(server, "fast")
     for operation in operations:
         server.ok("POST", f"{path}/points/batch?wait=true", {"operations": [operation]})
-    one_by_one = time.monotonic() - begin
+    one_by_one = commits(server, "fast") - before
     server.ok("POST", f"{path}/points/batch?wait=true", {"operations": operations})
-    together = time.monotonic() - begin - one_by_one
-    assert together < one_by_one / 5, f"{together:.2f} s, and one by one {one_by_one:.2f} s"
+    together = commits(server, "fast") - before - one_by_one
+    assert together < one_by_one / 5
