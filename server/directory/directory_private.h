@@ -72,6 +72,7 @@ struct directory_self { /* of vitals.c; only the last three need the mutex */
     atomic_bool is_gateway;
     struct job look, probe;
     int64_t clock;               /* at the last look */
+    bool stands_back;            /* It was sick at the last look, and the catalog knew. */
     _Atomic uint64_t probing_ns; /* when the running probe began; 0: there is none */
     uint64_t probe_ms;           /* what the last one took */
     struct disk_rule disk;

@@ -300,6 +300,11 @@ static enum shoal_err look(void *arg, struct errbuf *why)
         log_warn(news[disk.verdict], LOG_U64("delay_ms", disk.delay_ms));
         directory_gossip(d);
     }
+    const bool stands_back = disk.verdict == DISK_SICK && self != NULL && self->is_full;
+    if (stands_back && !d->self.stands_back) {
+        log_info("this node gets no new shards until its disk is quick again");
+    }
+    d->self.stands_back = stands_back;
     if (disk.verdict == DISK_SICK) {
         stand_back(d, m, self);
     }

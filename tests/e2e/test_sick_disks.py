@@ -12,6 +12,7 @@ import wire
 
 pytestmark = needs_machine
 SICK = "other nodes take over"
+MARKED = "gets no new shards"  # A moment after it is sick, the catalog knows.
 SHARDS = 6
 
 
@@ -73,6 +74,7 @@ def test_a_node_with_a_hung_disk_stands_back_and_returns(cluster):
         assert count(node) == 110
     assert metric(a, "shoal_shard_reads_total") == reads
 
+    until(lambda: a.times_logged(MARKED), cluster)
     create(b, "one", shard_number=3, replication_factor=1)
     create(b, "three", shard_number=3)
     until(lambda: a.ok("GET", "/collections/three/exists")["exists"], cluster)
@@ -131,6 +133,7 @@ def test_a_node_whose_syncs_fail_stops_no_write(cluster):
     for node in cluster:
         until(lambda n=node: writes(n), cluster)
     until(lambda: ("disk_failing", "a") in b.problems() and not is_ready(a), cluster)
+    until(lambda: a.times_logged(MARKED), cluster)
     create(c, "d", replication_factor=1)
     assert writes(c, "d", 30) and writes(a, timeout=30)
     a.kill()
