@@ -7,6 +7,7 @@
 #include "index/index_ops.h"
 #include "index/ivf/ivf.h"
 #include "index/prepared.h"
+#include "index/progress.h"
 #include "index/quantize/codec.h"
 #include "index/quantize/rabitq.h"
 #include "index/rescore.h"
@@ -433,15 +434,30 @@ static enum shoal_err check_query(const struct index *ix, const struct index_que
 }
 
 /* An exact search, and what a filter lists, are compared without asking the kind. */
-static enum shoal_err search_kind(const struct index *ix, const struct index_space *space,
-                                  const struct index_query *q, struct shortlist *best,
-                                  struct errbuf *why)
+static enum shoal_err ask_kind(const struct index *ix, const struct index_space *space,
+                               const struct index_query *q, struct shortlist *best,
+                               struct errbuf *why)
 {
     if (q->exact || (q->filter != NULL && q->filter->listed != NULL)) {
         space_scan(space, q->filter, best);
         return SHOAL_OK;
     }
     return ix->ops->search(ix->state, space, q, best, why);
+}
+
+static enum shoal_err search_kind(const struct index *ix, const struct index_space *space,
+                                  const struct index_query *q, struct shortlist *best,
+                                  struct errbuf *why)
+{
+    if (q->progress == NULL) {
+        return ask_kind(ix, space, q, best, why);
+    }
+    TRY(progress_prepare(ix->ops, ix->state, space, q, best->k, why));
+    struct index_space continued = *space;
+    struct index_progress *p = continued.progress = *q->progress;
+    TRY(p->is_complete ? SHOAL_OK : ask_kind(ix, &continued, q, &p->compared, why));
+    shortlist_push_listed(best, p->compared.rows, p->compared.keys, p->compared.len);
+    return SHOAL_OK;
 }
 
 /* Moves what a search kept to `top`, with the scores that its keys stand for. */
@@ -452,16 +468,21 @@ static void take_keys(const struct shortlist *best, struct topk *top)
     }
 }
 
-/* Answers by the vectors themselves. */
-static enum shoal_err search_vectors(const struct index *ix, const struct index_query *q,
-                                     struct shortlist *best, struct topk *top, struct errbuf *why)
+static struct index_space space_of_vectors(const struct index *ix, const struct index_query *q)
 {
-    const struct index_space space = {
+    return (struct index_space){
         .rows = &ix->rows,
         .kernel = kernel_for(ix->rows.distance, ix->rows.vectors.element),
         .query = q->vector,
         .vectors_on_disk = q->vectors_on_disk,
     };
+}
+
+/* Answers by the vectors themselves. */
+static enum shoal_err search_vectors(const struct index *ix, const struct index_query *q,
+                                     struct shortlist *best, struct topk *top, struct errbuf *why)
+{
+    const struct index_space space = space_of_vectors(ix, q);
     const enum shoal_err rc = search_kind(ix, &space, q, best, why);
     shortlist_trim(best);
     take_keys(best, top);
@@ -551,6 +572,19 @@ static enum shoal_err search_codes(const struct index *ix, const struct index_qu
     }
 }
 
+/* Returns how many they are. */
+static size_t write_hits(const struct index *ix, struct topk *top, struct index_hit *hits)
+{
+    topk_finish(top);
+    for (size_t i = 0; i < top->len; i++) {
+        const struct scan_hit *hit = &top->hits[i];
+        assert(hit->row < ix->rows.rows);
+        assert(i == 0 || !distance_better(top->distance, hit->score, hit[-1].score));
+        hits[i] = (struct index_hit){ .row = (uint32_t)hit->row, .score = hit->score };
+    }
+    return top->len;
+}
+
 /* Answers into `room`, which holds ROOM_LEN(k + spare_hits) bytes, and copies what was found. */
 static enum shoal_err search_in(const struct index *ix, const struct index_query *q, char *room,
                                 struct index_hit *hits, size_t *n_out, struct errbuf *why)
@@ -560,19 +594,34 @@ static enum shoal_err search_in(const struct index *ix, const struct index_query
     const size_t most = q->k + q->spare_hits;
     shortlist_init(&best, q->k, room);
     topk_init(&top, ix->rows.distance, (void *)(room + SHORTLIST_BYTES(most)), most);
-    enum shoal_err rc = goes_by_codes(ix, q) ? search_codes(ix, q, &top, why)
-                                             : search_vectors(ix, q, &best, &top, why);
-    if (rc != SHOAL_OK) {
-        return rc;
+    TRY(goes_by_codes(ix, q) ? search_codes(ix, q, &top, why)
+                             : search_vectors(ix, q, &best, &top, why));
+    *n_out = write_hits(ix, &top, hits);
+    return SHOAL_OK;
+}
+
+static enum shoal_err scan_together(const struct index *ix, const struct index_query *q,
+                                    struct index_hit *hits, size_t *n_out, struct errbuf *why)
+{
+    assert(q->exact);
+    const struct index_space space = space_of_vectors(ix, q);
+    SCOPED(mem_free) struct shortlist *best = mem_array(q->vectors_len, sizeof(*best));
+    SCOPED(mem_free) char *room = mem_array(q->vectors_len, ROOM_LEN(q->k));
+    if (best == NULL || room == NULL) {
+        return err_set(why, SHOAL_ENOMEM, "out of memory for %zu hits", q->k);
     }
-    topk_finish(&top);
-    for (size_t i = 0; i < top.len; i++) {
-        assert(top.hits[i].row < ix->rows.rows);
-        assert(i == 0 || !distance_better(top.distance, top.hits[i].score, top.hits[i - 1].score));
-        hits[i] = (struct index_hit){ .row = (uint32_t)top.hits[i].row,
-                                      .score = top.hits[i].score };
+    for (size_t i = 0; i < q->vectors_len; i++) {
+        shortlist_init(&best[i], q->k, room + (i * SHORTLIST_BYTES(q->k)));
     }
-    *n_out = top.len;
+    space_scan_together(&space, q->filter, q->vectors_len, best);
+    for (size_t i = 0; i < q->vectors_len; i++) {
+        struct topk top;
+        topk_init(&top, ix->rows.distance,
+                  (void *)(room + (q->vectors_len * SHORTLIST_BYTES(q->k))), q->k);
+        shortlist_trim(&best[i]);
+        take_keys(&best[i], &top);
+        *n_out += write_hits(ix, &top, hits + *n_out);
+    }
     return SHOAL_OK;
 }
 
@@ -600,6 +649,9 @@ enum shoal_err index_search(const struct index *ix, const struct index_query *q,
     }
     if (clamped.filter != NULL && clamped.filter->allowed_len == ix->rows.rows) {
         clamped.filter = NULL;
+    }
+    if (q->vectors_len > 1) {
+        return scan_together(ix, &clamped, hits, n_out, why);
     }
     if (goes_by_codes(ix, &clamped) && !clamped.no_rescore && has_few_rows(ix, &clamped)) {
         clamped.exact = true;

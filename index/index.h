@@ -121,6 +121,7 @@ struct index_filter {
 };
 
 struct index_prepared;
+struct index_progress;
 
 struct index_query {
     const float *vector;    /* dim floats, normalised for cosine; borrowed */
@@ -155,6 +156,12 @@ struct index_query {
     /* An exact search of vectors on the disk compares all codes instead, and rescores the best. */
     bool codes_suffice;
     const struct index_prepared *prepared; /* of `vector` (prepared.h); may be NULL */
+    /* Continues the search of the same vector and filter that has left *progress (NULL at first),
+     * with a larger k or effort. The hits are the best of both. NULL: nothing is kept. */
+    struct index_progress **progress;
+    /* An exact search may have several vectors, one after the other, and then reads each row once.
+     * It writes equally many hits for each, in their order. 0: one. */
+    size_t vectors_len;
 };
 
 struct index_hit {
@@ -213,6 +220,8 @@ void index_close(struct index *ix); /* NULL is fine */
 SHOAL_MUST_CHECK enum shoal_err index_search(const struct index *ix, const struct index_query *q,
                                              struct index_hit *hits, size_t *n_out,
                                              struct errbuf *why);
+/* Before its index is closed. NULL is fine. */
+void index_progress_free(struct index_progress *p);
 /* How many rows index_search rescores for this query. A caller that opened the index without
  * vectors asks for so many hits with no_rescore, and rescores them itself. */
 size_t index_pool_len(const struct index *ix, const struct index_query *q);

@@ -43,6 +43,8 @@ struct index_ops {
     enum shoal_err (*search)(const void *state, const struct index_space *space,
                              const struct index_query *q, struct shortlist *best,
                              struct errbuf *why);
+    /* Releases what `search` has kept in the space's progress (progress.h). May be NULL. */
+    void (*end)(const void *state, void *own);
     enum shoal_err (*validate)(const void *state, const struct index_rows *rows,
                                struct errbuf *why);
     uint64_t (*private_bytes)(const void *state);

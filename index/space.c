@@ -3,11 +3,16 @@
 #include "base/mem.h"
 #include "base/page_faults.h"
 #include "index/filter.h"
+#include "index/progress.h"
 
 #include <assert.h>
+#include <sys/param.h>
 
 /* Rows compared between two visits to the shortlist: their keys stay in the first cache level. */
 #define BLOCK_ROWS 256
+
+/* Several queries are compared with so many rows at once, which stay in the processor's cache. */
+#define TOGETHER_ROWS FILTER_BATCH_MIN
 
 #define CACHE_LINE 64
 #define PREFETCH_BYTES_MAX 2048
@@ -146,6 +151,10 @@ static void scan_all(const struct index_space *s, struct shortlist *best)
 void space_scan(const struct index_space *s, const struct index_filter *filter,
                 struct shortlist *best)
 {
+    if (s->progress != NULL) {
+        shortlist_clear(best);
+        s->progress->is_complete = true;
+    }
     if (filter == NULL) {
         scan_all(s, best);
         return;
@@ -155,5 +164,33 @@ void space_scan(const struct index_space *s, const struct index_filter *filter,
     uint32_t ids[BLOCK_ROWS];
     for (size_t n = 0; (n = filter_cursor_next(&cursor, ids, BLOCK_ROWS)) > 0;) {
         space_scan_listed(s, ids, n, best);
+    }
+}
+
+void space_scan_together(const struct index_space *s, const struct index_filter *filter, size_t len,
+                         struct shortlist *best)
+{
+    const size_t rows = s->rows->rows;
+    struct filter_cursor cursor;
+    if (filter != NULL) {
+        filter_cursor_init(&cursor, filter, rows);
+    }
+    for (size_t at = 0, n = 1; n > 0; at += n) {
+        uint32_t ids[TOGETHER_ROWS];
+        n = filter != NULL ? filter_cursor_next(&cursor, ids, TOGETHER_ROWS)
+                           : MIN(rows - at, TOGETHER_ROWS);
+        if (filter == NULL && is_on_disk(s) && at % STRETCH_ROWS == 0) {
+            const struct slice stretch = bytes_of(s, at, MIN(at + STRETCH_ROWS, rows));
+            mem_read_ahead(stretch.data, stretch.len);
+        }
+        struct index_space one = *s;
+        for (size_t i = 0; i < len; i++, one.query += s->rows->vectors.dim) {
+            if (filter != NULL) {
+                space_scan_listed(&one, ids, n, &best[i]);
+            } else {
+                space_scan_range(&one, at, at + n, &best[i]);
+            }
+            one.vectors_on_disk = false;
+        }
     }
 }

@@ -26,6 +26,7 @@ struct index_space {
     const struct codes *codes;              /* NULL: the vectors are compared */
     const struct code_query *code_query;    /* prepared by the codec */
     const struct sketch_rows_query *sketch; /* what a walk sifts rows by; may be NULL */
+    struct index_progress *progress;        /* of a search that can be continued; else NULL */
     bool vectors_on_disk;                   /* as in index_query, as is the next */
     bool codes_on_disk;
 };
@@ -55,12 +56,15 @@ void space_prefetch(const struct index_space *s, size_t begin, size_t end);
 void space_read_ahead(const struct index_space *s, const uint32_t *ids, size_t ids_len);
 
 /* Each pushes rows to `best` with their keys: the listed ones, begin..end-1, or all that the filter
- * (may be NULL) allows. */
+ * (may be NULL) allows. These replace what a continued search has found before. */
 void space_scan_listed(const struct index_space *s, const uint32_t *ids, size_t ids_len,
                        struct shortlist *best);
 void space_scan_range(const struct index_space *s, size_t begin, size_t end,
                       struct shortlist *best);
 void space_scan(const struct index_space *s, const struct index_filter *filter,
                 struct shortlist *best);
+/* As space_scan for `len` queries, one after the other, each with its own shortlist. */
+void space_scan_together(const struct index_space *s, const struct index_filter *filter, size_t len,
+                         struct shortlist *best);
 
 #endif

@@ -29,13 +29,19 @@ static inline size_t visited_len(size_t rows)
     return (visited__summary_words(rows) + rows / VISITED_BITS + 1) * sizeof(uint64_t);
 }
 
+/* The set that was made in this room. */
+static inline struct visited_rows visited_at(void *room, size_t rows)
+{
+    uint64_t *cleared = room;
+    return (struct visited_rows){ .cleared = cleared,
+                                  .words = cleared + visited__summary_words(rows) };
+}
+
 /* `room` has visited_len bytes, and is aligned to 8. */
 static inline struct visited_rows visited_empty(void *room, size_t rows)
 {
-    uint64_t *cleared = room;
-    memset(cleared, 0, visited__summary_words(rows) * sizeof(*cleared));
-    return (struct visited_rows){ .cleared = cleared,
-                                  .words = cleared + visited__summary_words(rows) };
+    memset(room, 0, visited__summary_words(rows) * sizeof(uint64_t));
+    return visited_at(room, rows);
 }
 
 /* Returns false if the row was in the set already. */

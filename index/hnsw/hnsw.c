@@ -134,12 +134,13 @@ static enum shoal_err search_filtered(const struct hnsw *h, const struct index_s
                                       const struct index_query *q, size_t ef,
                                       struct shortlist *best, struct errbuf *why)
 {
-    size_t allowed = q->filter->allowed_len;
-    assert(allowed > 0 && allowed < space->rows->rows);
+    size_t allowed = q->filter != NULL ? q->filter->allowed_len : space->rows->rows;
+    assert(allowed > 0 && allowed <= space->rows->rows);
     struct hnsw_effort effort = effort_for(space, ef, q->k, allowed);
     bool gave_up = true;
     if (walk_cost(h, space, effort.expand_min) < (double)allowed) {
-        enum shoal_err rc = hnsw_walk_filtered(h, space, &effort, q->filter, best, &gave_up, why);
+        enum shoal_err rc = (space->progress != NULL ? hnsw_walk_on : hnsw_walk_filtered)(
+            h, space, &effort, q->filter, best, &gave_up, why);
         if (rc != SHOAL_OK) {
             return rc;
         }
@@ -156,7 +157,7 @@ static enum shoal_err search_space(const struct hnsw *h, const struct index_spac
 {
     size_t ef = q->ef == 0 ? INDEX_EF_DEFAULT : q->ef;
     ef = ef < q->k ? q->k : ef;
-    if (q->filter != NULL) {
+    if (q->filter != NULL || space->progress != NULL) {
         return search_filtered(h, space, q, ef, best, why);
     }
     if (walk_cost(h, space, ef) >= (double)space->rows->rows) {
@@ -207,6 +208,7 @@ const struct index_ops index__hnsw = {
     .open = hnsw_open,
     .close = hnsw_close,
     .search = hnsw_search,
+    .end = hnsw_walk_end,
     .validate = hnsw_validate,
     .private_bytes = hnsw_private_bytes,
 };

@@ -1,8 +1,10 @@
 #include "index/hnsw/hnsw_walk.h"
 
+#include "base/scope.h"
 #include "index/filter.h"
 #include "index/hnsw/walker.h"
 #include "index/near_list.h"
+#include "index/progress.h"
 
 #include <assert.h>
 #include <string.h>
@@ -394,4 +396,76 @@ enum shoal_err hnsw_walk_filtered(const struct hnsw *h, const struct index_space
     rc = walk_by_heaps(h, space, &s, best, gave_up, why);
     walker__give(h->pool, w);
     return rc;
+}
+
+/* --- a walk that can be continued ------------------------------------------------------------- */
+
+/* Every node that is compared stays a candidate, and is fed if it is allowed. */
+static enum shoal_err add_candidates(const struct hnsw *h, struct walker *w, size_t n,
+                                     const struct index_filter *filter, struct shortlist *best,
+                                     struct errbuf *why)
+{
+    TRY(near_array__reserve(&w->candidates, w->so_far.candidates + n, why));
+    for (size_t i = 0; i < n; i++) {
+        const struct near item = { .key = kernel_key_sane(w->keys[i]), .row = w->rows[i] };
+        near_heap_push(NEAR_MIN, w->candidates.items, w->so_far.candidates++, item);
+        if (allows(h, filter, item.row)) {
+            shortlist_push(best, item.row, item.key);
+        }
+    }
+    w->so_far.visits += n;
+    return SHOAL_OK;
+}
+
+/* The walk is done when enough allowed rows are nearer than all candidates. To count these reads
+ * all rows, so it is done again only after the nodes that are lacking, or a sixteenth of all. */
+static size_t nodes_to_expand(const struct walker *w, const struct hnsw_effort *effort,
+                              const struct shortlist *best)
+{
+    size_t nearer = 0;
+    for (size_t i = 0; i < best->len; i++) {
+        nearer += best->keys[i] <= w->candidates.items[0].key;
+    }
+    const size_t wanted = w->so_far.expanded < effort->expand_min ? effort->ef
+                                                                  : effort->allowed_min;
+    return nearer > wanted ? 0 : wanted + 1 - nearer + (w->so_far.expanded / 16);
+}
+
+enum shoal_err hnsw_walk_on(const struct hnsw *h, const struct index_space *space,
+                            const struct hnsw_effort *effort, const struct index_filter *filter,
+                            struct shortlist *best, bool *gave_up, struct errbuf *why)
+{
+    struct walker *w = space->progress->own;
+    if (w == NULL) {
+        TRY(walker__take(h->pool, &w, why));
+        space->progress->own = w;
+        memset(&w->so_far, 0, sizeof(w->so_far));
+        const struct near start = begin(h, space, NONE_LEFT_OUT, w);
+        w->rows[0] = start.row;
+        w->keys[0] = start.key;
+        TRY(add_candidates(h, w, 1, filter, best, why));
+    }
+    for (size_t left = 0; w->so_far.candidates > 0 && w->so_far.visits <= effort->visits_max;) {
+        left = left > 1 ? left - 1 : nodes_to_expand(w, effort, best);
+        if (left == 0) {
+            break;
+        }
+        const uint32_t node =
+            near_heap_pop(NEAR_MIN, w->candidates.items, w->so_far.candidates--).row;
+        w->so_far.expanded++;
+        prefetch_list(h, w->candidates.items[0].row);
+        if (hnsw_graph_has_copies(&h->graph, node)) {
+            feed_copies(h, space, node, filter, best);
+        }
+        const size_t n = add_unseen(h, w, node, 0);
+        space_gather(space, w->rows, n, w->keys);
+        TRY(add_candidates(h, w, n, filter, best, why));
+    }
+    *gave_up = w->so_far.visits > effort->visits_max;
+    return SHOAL_OK;
+}
+
+void hnsw_walk_end(const void *state, void *walker)
+{
+    walker__give(((const struct hnsw *)state)->pool, walker);
 }

@@ -43,5 +43,12 @@ enum shoal_err hnsw_walk_filtered(const struct hnsw *h, const struct index_space
                                   const struct hnsw_effort *effort,
                                   const struct index_filter *filter, struct shortlist *best,
                                   bool *gave_up, struct errbuf *why);
+/* The same for a space with a progress, where `best` has what was found before. The filter may be
+ * NULL. It uses no sketches, since it may yet want a node that they would rule out. */
+enum shoal_err hnsw_walk_on(const struct hnsw *h, const struct index_space *space,
+                            const struct hnsw_effort *effort, const struct index_filter *filter,
+                            struct shortlist *best, bool *gave_up, struct errbuf *why);
+/* As index_ops.end. */
+void hnsw_walk_end(const void *state, void *walker);
 
 #endif

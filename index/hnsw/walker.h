@@ -27,6 +27,9 @@ struct walker {
     struct near_array candidates;                /* still to be expanded */
     uint32_t rows[WALKER_NODES * HNSW_LIST_MAX]; /* the neighbours to compare, and their keys */
     float keys[WALKER_NODES * HNSW_LIST_MAX];
+    struct {
+        size_t candidates, expanded, visits;
+    } so_far; /* of a walk that can be continued */
 };
 
 struct walker_pool;

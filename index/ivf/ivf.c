@@ -283,6 +283,7 @@ const struct index_ops index__ivf = {
     .open = ivf_open,
     .close = ivf_close,
     .search = ivf__search,
+    .end = ivf__end_search,
     .validate = ivf_validate,
     .private_bytes = ivf_private_bytes,
 };

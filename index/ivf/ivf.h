@@ -179,6 +179,7 @@ enum shoal_err ivf__rebuild(const struct index_config *config, const struct reus
 size_t ivf__search_room_len(const struct ivf *ivf);
 enum shoal_err ivf__search(const void *state, const struct index_space *space,
                            const struct index_query *q, struct shortlist *best, struct errbuf *why);
+void ivf__end_search(const void *state, void *room);
 
 /* What searches by sketches have read. */
 struct ivf_work {

@@ -29,6 +29,7 @@
 #include "index/ivf/ivf_sift.h"
 #include "index/ivf/ivf_sweep.h"
 #include "index/ivf/ivf_walk.h"
+#include "index/progress.h"
 
 #include <math.h>
 
@@ -119,8 +120,13 @@ static size_t scan_list(const struct probing *p, struct ivf_list list)
 /* The same for a list with its guests, but for the rows that were met in another. */
 static size_t scan_places(struct probing *p, uint32_t number)
 {
-    const struct ivf_places places = ivf_places_of(p->ivf, number);
     const size_t rows = p->ivf->rows;
+    const struct ivf_list own = ivf_list_of(p->ivf->begins, rows, number);
+    const uint32_t own_len = own.end - own.begin;
+    const struct ivf_places places =
+        p->ivf->guests != NULL
+            ? ivf_places_of(p->ivf, number)
+            : (struct ivf_places){ .first = own.begin, .own_len = own_len, .len = own_len };
     uint32_t ids[KEYS_BLOCK];
     size_t allowed = 0;
     for (uint32_t at = 0; at < places.len;) {
@@ -138,7 +144,7 @@ static size_t scan_places(struct probing *p, uint32_t number)
     return allowed;
 }
 
-static void probe_with_guests(struct probing *p)
+static void probe_unmet(struct probing *p)
 {
     list_order_init(&p->order, p->ivf, p->space, NULL, p->room);
     struct near next;
@@ -392,21 +398,32 @@ static enum shoal_err search(struct probing *p, struct errbuf *why)
         space_scan(p->space, p->q->filter, p->best);
         return SHOAL_OK;
     }
-    p->room = spare_blocks_take(ivf->rooms);
+    struct index_progress *progress = p->space->progress;
+    const bool continues = progress != NULL && progress->own != NULL;
+    p->room = continues ? progress->own : spare_blocks_take(ivf->rooms);
     if (p->room == NULL) {
         return err_set(why, SHOAL_ENOMEM, "out of memory for a search");
     }
-    p->met = visited_empty((char *)p->room + order_len(ivf), ivf->rows);
+    p->met = (continues ? visited_at : visited_empty)((char *)p->room + order_len(ivf), ivf->rows);
     enum shoal_err rc = SHOAL_OK;
     if (sifts) {
         rc = probe_by_sketches(p, why);
-    } else if (ivf->guests != NULL) {
-        probe_with_guests(p);
+    } else if (ivf->guests != NULL || progress != NULL) {
+        probe_unmet(p);
     } else {
         probe(p);
     }
-    spare_blocks_give(ivf->rooms, p->room);
+    if (progress != NULL) {
+        progress->own = p->room;
+    } else {
+        ivf__end_search(ivf, p->room);
+    }
     return rc;
+}
+
+void ivf__end_search(const void *state, void *room)
+{
+    spare_blocks_give(((const struct ivf *)state)->rooms, room);
 }
 
 enum shoal_err ivf__search(const void *state, const struct index_space *space,
@@ -414,7 +431,9 @@ enum shoal_err ivf__search(const void *state, const struct index_space *space,
 {
     struct ivf_work work = { 0 };
     struct probing p = { .ivf = state, .space = space, .q = q, .best = best, .work = &work };
-    p.ignores_links = q->has_left_out; /* They would flatter the curve of recall (ivf_tune.c). */
+    /* Links would flatter the curve of recall (ivf_tune.c). And a walk marks rows as met that it
+     * has not compared, which a continued search would miss. */
+    p.ignores_links = q->has_left_out || space->progress != NULL;
     return search(&p, why);
 }
 

@@ -248,12 +248,18 @@ enum shoal_err ivf_sift_init(struct ivf_sift *s, const struct ivf *ivf,
         .room = room,
         .nearest = (void *)(room + query_len),
         .passed = passed,
+        .passed_len = best->len,
         .bound = q->has_worst ? kernel_key_bound(space->rows->distance, q->worst) : INFINITY,
     };
     const struct sketch_lists_query *made = index_prepared_sketch(q->prepared, ivf->sketches.bits);
     s->query = made != NULL ? sketch_lists_borrow(&ivf->sketches, made)
                             : sketch_lists_prepare(&ivf->sketches, space->query,
                                                    space->code_query->floats, room);
+    for (size_t i = 0; i < best->len; i++) {
+        if (best->keys[i] < s->bound) {
+            note_key(s, best->keys[i]);
+        }
+    }
     return SHOAL_OK;
 }
 

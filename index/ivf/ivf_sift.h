@@ -43,7 +43,8 @@ struct ivf_sift {
     size_t len;
 };
 
-/* The IVF has sketches, and the space fine codes. `passed` is empty. SHOAL_ENOMEM. */
+/* The IVF has sketches, and the space fine codes. `passed` and `best` are empty, unless the
+ * search is continued. SHOAL_ENOMEM. */
 enum shoal_err ivf_sift_init(struct ivf_sift *s, const struct ivf *ivf,
                              const struct index_space *space, const struct index_query *q,
                              struct visited_rows passed, struct shortlist *best,
