@@ -1,6 +1,6 @@
 #include "shard/filter_walk.h"
 
-#include "base/json/json.h"
+#include "base/json/json_skim.h"
 #include "base/work.h"
 #include "shard/shard_view.h"
 
@@ -22,7 +22,10 @@ enum shoal_err shard__matches(const struct filter_bound *f, const struct filter_
         return work_status(why);
     }
     struct json_doc *doc = NULL;
-    enum shoal_err rc = json_parse(payload, &doc, why);
+    struct slice keys[JSON_SKIM_KEYS_MAX];
+    const size_t keys_len = filter_members(f->filter, keys, JSON_SKIM_KEYS_MAX);
+    enum shoal_err rc = keys_len > 0 ? json_skim(payload, keys, keys_len, &doc, why)
+                                     : json_parse(payload, &doc, why);
     if (rc != SHOAL_OK) {
         char text[POINT_ID_TEXT_MAX];
         (void)point_id_print(&point->id, text);

@@ -90,6 +90,9 @@ SHOAL_MUST_CHECK enum shoal_err filter_has_value(struct slice path, const struct
 bool filter_is_empty(const struct filter *f);
 /* False when a point's id and vectors decide, so that payloads need not be read. */
 bool filter_needs_payload(const struct filter *f);
+/* Lists the keys of the payload's own members that the filter asks for, some perhaps twice. Returns
+ * how many they are, or 0 if the filter has more than `max` conditions. */
+size_t filter_members(const struct filter *f, struct slice *keys, size_t max);
 /* About how many simple conditions cost as much as the filter. Lists of ids or values add nothing,
  * since they are searched by halves. */
 uint64_t filter_weight(const struct filter *f);

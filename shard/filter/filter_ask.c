@@ -106,3 +106,31 @@ bool filter_needs_payload(const struct filter *f)
 {
     return f != NULL && f->needs_payload;
 }
+
+/* Returns false when it has no conditions `left` to look at. */
+static bool list_members(const struct filter_clause *clause, struct slice *keys, size_t *len,
+                         size_t *left)
+{
+    const struct filter_conditions *lists[] = { &clause->must, &clause->should, &clause->must_not,
+                                                &clause->min_should };
+    for (size_t l = 0; l < sizeof(lists) / sizeof(lists[0]); l++) {
+        for (size_t i = 0; i < lists[l]->len; i++) {
+            const struct filter_condition *c = &lists[l]->items[i];
+            if ((*left)-- == 0) {
+                return false;
+            }
+            if (c->path.len > 0) {
+                keys[(*len)++] = c->path.steps[0].key;
+            } else if (c->kind->has_clause && !list_members(c->of, keys, len, left)) {
+                return false;
+            }
+        }
+    }
+    return true;
+}
+
+size_t filter_members(const struct filter *f, struct slice *keys, size_t max)
+{
+    size_t len = 0;
+    return list_members(&f->root, keys, &len, &max) ? len : 0;
+}
