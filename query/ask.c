@@ -221,6 +221,23 @@ static bool ask_for_more(struct ask *a, const struct query_context *ctx,
     return is_any;
 }
 
+/* Behind the last hit of a shard that has stopped, the others' hits may not be the next best. */
+static size_t cut_picks(struct ask *a, const struct merge_pick *picks, size_t n)
+{
+    const struct fanout *f = &a->fanout;
+    for (size_t s = 0; s < f->len; s++) {
+        const struct shard_answer *r = &f->calls[s].result;
+        a->is_cut = a->is_cut || r->plan.is_cut;
+        for (; n > 0 && r->plan.is_cut; n--) {
+            const float last = f->calls[picks[n - 1].list].result.hits[picks[n - 1].place].score;
+            if (r->len > 0 && !distance_better(a->order, r->hits[r->len - 1].score, last)) {
+                break;
+            }
+        }
+    }
+    return n;
+}
+
 static bool have_records(const struct ask *a, const struct merge_pick *picks, size_t n)
 {
     const struct shard_fetch *what = &a->request.what;
@@ -249,6 +266,7 @@ enum shoal_err ask_take(struct ask *a, const struct query_context *ctx,
     if (rc != SHOAL_OK) {
         return rc;
     }
+    n = cut_picks(a, picks, n);
     const bool records_came = have_records(a, picks, n);
     a->hits = arena_array(ctx->arena, n, sizeof(*a->hits));
     a->records = records_came ? arena_array(ctx->arena, n, sizeof(*a->records)) : NULL;

@@ -22,6 +22,7 @@ struct ask {
     struct shard_hit *hits;       /* best first */
     struct shard_record *records; /* of the hits, when their shards brought them; else NULL */
     size_t len;
+    bool is_cut; /* as in struct query_answer */
 };
 
 /* An ask stays where it is from here on. The best q->k of all shards. A collection of one shard

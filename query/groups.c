@@ -6,15 +6,16 @@
 
 #include <assert.h>
 #include <stdlib.h>
+#include <sys/param.h>
 
 /* Rounds that look for groups, and then as many that fill the best of them. */
 #define ROUNDS_MAX 5
-/* A list of hits grows by this factor, up to so many times the hits that the groups hold. */
-#define WIDEN_FACTOR 4
-#define WIDEN_MAX 128
-/* Its keys are fetched in so many steps at most, since each is a request to the shards. */
-#define WIDEN_STEPS 4
-#define STEP_HITS_MIN 64
+/* A pass gives up to so many times the hits that the groups hold. */
+#define PASS_HITS_MAX 32
+/* A shard is expected to have up to so many times its share of a group's hits. */
+#define SHARE_MARGIN 2
+/* Keys are fetched for so many times the hits that the groups hold, and then for twice as many. */
+#define FIRST_KEYS 4
 
 /* A hit of any round. */
 struct grouped_hit {
@@ -41,7 +42,6 @@ struct group_gathering {
     size_t found_len;
     struct hit_group *groups; /* by their best hits */
     size_t groups_len;
-    size_t last_gain;            /* place in `found` of the last hit that one of the best needed */
     struct hash_map places;      /* in groups, by key */
     const struct filter *filter; /* of the plan's answer */
     struct query_coverage coverage;
@@ -94,11 +94,7 @@ static enum shoal_err count_groups(struct group_gathering *g)
     for (size_t i = 0; i < g->found_len; i++) {
         for (size_t k = 0; k < g->found[i].keys_len; k++) {
             struct hit_group *group = group_of(g, &g->found[i].keys[k]);
-            if (group->len < g->q->size) {
-                group->len++;
-                g->last_gain = (size_t)(group - g->groups) < g->q->plan.root.limit ? i
-                                                                                   : g->last_gain;
-            }
+            group->len += group->len < g->q->size;
         }
     }
     return SHOAL_OK;
@@ -353,51 +349,50 @@ static struct query_plan plan_of(const struct group_gathering *g)
     return plan;
 }
 
-/* *more: another round may find something. A plan that is `widened` repeats the hits that are
- * known, which stay as far as it agrees with them. Of the others only as many are read as are
- * needed. */
+/* *more: another round may find something. Of a pass only as many hits are read as are needed. */
 static enum shoal_err run_round(struct group_gathering *g, const struct query_plan *plan,
-                                bool widened, bool *more)
+                                bool *more)
 {
     struct query_answer answer;
-    size_t at = 0;
-    enum shoal_err rc = query_run(g->collection, g->ctx, plan, &answer, g->why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
+    TRY(query_run(g->collection, g->ctx, plan, &answer, g->why));
     coverage_join(&g->coverage, &answer.coverage);
-    while (widened && at < g->found_len && at < answer.len &&
-           point_id_compare(&g->found[at].hit.id, &answer.hits[at].id) == 0) {
-        at++;
-    }
-    g->found_len = widened ? at : g->found_len;
-    const size_t step = widened ? answer.len / WIDEN_STEPS + STEP_HITS_MIN : answer.len;
+    const struct shard_groups *pass = &plan->groups;
+    size_t step = pass->key.len > 0 ? (size_t)FIRST_KEYS * pass->limit * pass->size : answer.len;
+    size_t at = 0;
     do {
         const struct query_answer part = { .hits = answer.hits + at,
-                                           .len = answer.len - at < step ? answer.len - at : step };
-        at += part.len;
-        rc = add(g, &part);
-        rc = rc == SHOAL_OK ? count_groups(g) : rc;
-    } while (rc == SHOAL_OK && at < answer.len && !is_satisfied(g));
-    *more = rc == SHOAL_OK && answer.len > 0 &&
-            (plan->root.prefetch_len > 0 || answer.len == plan->root.limit) && !is_satisfied(g);
-    return rc;
+                                           .len = MIN(answer.len - at, step) };
+        step = at += part.len;
+        TRY(add(g, &part));
+        TRY(count_groups(g));
+    } while (at < answer.len && !is_satisfied(g));
+    const bool may_have_more = plan->root.prefetch_len > 0 || answer.len == plan->root.limit;
+    *more = (answer.is_cut || (answer.len > 0 && may_have_more)) && !is_satisfied(g);
+    return SHOAL_OK;
 }
 
-/* Asks for ever more hits, without a filter of its own, while the part that a shorter list would
- * have lacked still adds to the best groups. */
-static enum shoal_err widen(struct group_gathering *g, bool *more)
+/* Each shard goes through its ranking until its best groups have their share of hits. If that was
+ * too little, it is asked once more for whole groups. */
+static enum shoal_err run_pass(struct group_gathering *g, bool *more)
 {
+    const size_t shards = g->collection->shards_len;
+    const uint32_t size = MIN(g->q->size, SEARCH_K_MAX);
     struct query_plan plan = plan_of(g);
-    const uint64_t wanted = plan.root.limit;
-    for (uint64_t len = 2 * wanted; *more && len <= WIDEN_MAX * wanted; len *= WIDEN_FACTOR) {
-        plan.root.limit = len < SEARCH_K_MAX ? (uint32_t)len : SEARCH_K_MAX;
-        enum shoal_err rc = run_round(g, &plan, true, more);
-        if (rc != SHOAL_OK || len >= SEARCH_K_MAX || g->last_gain < len / WIDEN_FACTOR) {
-            return rc;
-        }
+    plan.groups = (struct shard_groups){
+        .key = g->q->key,
+        .limit = MIN(g->q->plan.root.limit, SEARCH_K_MAX),
+        .size = size,
+        .enough = (uint32_t)MIN(howmany((size_t)SHARE_MARGIN * size, shards), size),
+        .has_all_points = shards == 1,
+    };
+    plan.root.limit = MIN(plan.root.limit * PASS_HITS_MAX, SEARCH_K_MAX);
+    TRY(run_round(g, &plan, more));
+    if (!*more || plan.groups.enough == size) {
+        return SHOAL_OK;
     }
-    return SHOAL_OK;
+    g->found_len = 0;
+    plan.groups.enough = size;
+    return run_round(g, &plan, more);
 }
 
 static enum shoal_err gather(struct group_gathering *g)
@@ -406,12 +401,12 @@ static enum shoal_err gather(struct group_gathering *g)
     /* Then a filter changes no ranks, and the groups that come first are the best. */
     const bool is_one_ranking = root->prefetch_len == 0 && is_ranked_by_score(root);
     bool more = true;
-    enum shoal_err rc = is_one_ranking ? widen(g, &more) : SHOAL_OK;
+    enum shoal_err rc = is_one_ranking ? run_pass(g, &more) : SHOAL_OK;
     for (unsigned i = 0; rc == SHOAL_OK && i < 2 * ROUNDS_MAX && more; i++) {
         struct query_plan plan = plan_of(g);
         const bool filling = i >= ROUNDS_MAX || (is_one_ranking && g->groups_len >= root->limit);
         rc = make_filter(g, filling, &plan.root.filter);
-        rc = rc == SHOAL_OK ? run_round(g, &plan, false, &more) : rc;
+        rc = rc == SHOAL_OK ? run_round(g, &plan, &more) : rc;
     }
     return rc;
 }

@@ -3,11 +3,11 @@
  * neither a text nor an integer names no group, nor does a point that has such a value beside
  * others.
  *
- * How it goes. A plan with one ranking is asked for ever more hits, as long as these add to the
- * best groups. If that leaves groups missing or short, the plan is asked again, without the points
- * that are known and the groups that are full, and then for the groups that are best and lack hits.
- * The rounds are bounded: a group may come with fewer hits than there are, as the servers have it
- * that clients know this from.
+ * How it goes. For a plan with one ranking, each shard takes its next best rows as long as these
+ * add to its best groups (shard/shard_pass.c). If that leaves groups missing or short, the plan is
+ * asked again, without the points that are known and the groups that are full, and then for the
+ * groups that are best and lack hits. The rounds are bounded: a group may come with fewer hits than
+ * there are, as the servers have it that clients know this from.
  *
  * Threads: as query/query.h. */
 #ifndef SHOAL_QUERY_GROUPS_H

@@ -97,6 +97,7 @@ struct query_hit {
 struct query_answer {
     struct query_hit *hits; /* best first; ties by id. MMR: in the order they were chosen */
     size_t len;
+    bool is_cut; /* A shard has stopped for the plan's groups, and there may be further hits. */
     struct query_coverage coverage;
     const struct query_shard_trace *shards; /* coverage.asked of them */
     uint64_t search_ns, merge_ns, fetch_ns;

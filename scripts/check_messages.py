@@ -71,8 +71,8 @@ NOT_SENT = {
     "scroll.what.attachment", "order.what.attachment",
     # Only SHARD_SEARCH knows it.
     "what.small_bytes", "scroll.what.small_bytes", "order.what.small_bytes",
-    # It only saves work within a process.
-    "search.prepared",
+    # They only save work within a process.
+    "search.prepared", "search.shared_scan",
     # The op has it.
     "write.filter",
     # The receiver fills these in.

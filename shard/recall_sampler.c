@@ -148,6 +148,7 @@ static struct recall_sample *copy(struct recall_sampler *r, const struct recall_
     s->q.vector = (const float *)(const void *)s->bytes;
     s->q.filter = NULL;
     s->q.prepared = NULL;
+    s->q.shared_scan = NULL;
     s->filter = slice_make(s->bytes + vector_len, filter.len);
     s->len = a->len < s->depth ? (uint32_t)a->len : s->depth;
     for (uint32_t i = 0; i < s->len; i++) {

@@ -39,18 +39,27 @@
 #define UNIT_NORM_SLACK 1e-5f
 
 /* Vectors to be scaled for cosine, one of several in a multivector. */
-static bool wants_scaling(const struct search *s, size_t words)
+static bool wants_scaling(const struct search *s, const float *vector)
 {
     const uint32_t dim = s->space.dim;
+    const size_t words = vector_bytes(s->space.kind, dim, s->q->vector_len) / sizeof(float);
     bool unit = true;
     if (s->space.kind == VECTOR_SPARSE || !distance_is_cosine(s->space.distance)) {
         return false;
     }
     for (size_t at = 0; at < words && unit; at += dim) {
-        const struct packed own = { .at = s->q->vector + at, .dim = dim, .element = ELEMENT_F32 };
-        unit = fabsf(scan_score(DISTANCE_DOT, s->q->vector + at, own) - 1) <= UNIT_NORM_SLACK;
+        const struct packed own = { .at = vector + at, .dim = dim, .element = ELEMENT_F32 };
+        unit = fabsf(scan_score(DISTANCE_DOT, vector + at, own) - 1) <= UNIT_NORM_SLACK;
     }
     return !unit;
+}
+
+void search__scale(const struct search *s, const float *vector, float *out)
+{
+    memcpy(out, vector, vector_bytes(s->space.kind, s->space.dim, s->q->vector_len));
+    if (wants_scaling(s, vector)) {
+        space_normalize(&s->space, out, s->q->vector_len);
+    }
 }
 
 /* Whether search__rescore can stand in for the segment's own rescoring. Coarser codes need more
@@ -78,7 +87,7 @@ enum shoal_err search__prepare(struct search *s, struct errbuf *why)
 {
     const size_t size = vector_bytes(s->space.kind, s->space.dim, s->q->vector_len);
     const size_t k = s->k;
-    const bool copied = wants_scaling(s, size / sizeof(float));
+    const bool copied = wants_scaling(s, s->q->vector);
     const size_t spare = spare_candidates(s);
     const size_t candidates = spare == 0 ? 0 : k + spare;
     const size_t room = k + SPARE_HITS(k) + spare;
@@ -93,8 +102,7 @@ enum shoal_err search__prepare(struct search *s, struct errbuf *why)
     s->vector = s->q->vector;
     if (copied) {
         float *vector = (float *)(void *)(s->room + room);
-        memcpy(vector, s->q->vector, size);
-        space_normalize(&s->space, vector, s->q->vector_len);
+        search__scale(s, s->q->vector, vector);
         s->vector = vector;
     }
     topk_init(&s->top, s->space.distance, hits, k);
@@ -169,7 +177,9 @@ static enum shoal_err search_kind(struct search *s, const struct segment *segmen
                                     n_out, why);
     case VECTOR_DENSE: break;
     }
-    return segment_search(segment, s->q->space, iq, s->room, n_out, why);
+    return s->q->shared_scan != NULL && iq->exact && !search_is_pass(s)
+               ? search__scan_shared(s, segment, iq, n_out, why)
+               : segment_search(segment, s->q->space, iq, s->room, n_out, why);
 }
 
 static bool has_few_dead(const struct segment_view *v, const struct index_query *iq)
@@ -262,7 +272,7 @@ static bool is_plain(const struct search *s)
     const struct search_params *p = &s->q->params;
     return !search__names_effort(s) && filter_is_empty(s->q->filter) && s->q->k <= EFFORT_K_MAX &&
            !s->q->has_threshold && !p->ignore_codes && !p->no_rescore && p->oversampling == 0 &&
-           !p->indexed_only;
+           !p->indexed_only && !search_has_groups(s);
 }
 
 bool search__gives_feedback(const struct search *s)
@@ -373,6 +383,7 @@ static void ask_segment(struct search *s, size_t i, const struct index_filter *f
         .distance = s->space.distance,
         .k = s->k,
         .prepared = q->prepared,
+        .progress = search_is_pass(s) && s->space.kind == VECTOR_DENSE ? &s->pass.indexes[i] : NULL,
         .ef = q->params.ef != 0 ? q->params.ef : options->ef,
         .nprobe = q->params.nprobe != 0 ? q->params.nprobe : options->nprobe,
         .filter = filter->allowed == NULL && filter->listed == NULL ? NULL : filter,

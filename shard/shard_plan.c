@@ -68,6 +68,12 @@ void search__write_plan(const struct search *s)
         put_number(p, " at effort ", p->effort, ", recall ");
         put_words(p, recall);
     }
+    if (s->shared_segments > 0) {
+        put_number(p, ", shared in ", s->shared_segments, " segments");
+    }
+    if (s->pass.steps > 0) {
+        put_number(p, ", continued to ", s->k, " rows");
+    }
     if (s->k < s->q->k) {
         put_number(p, " for its share of ", s->k, " hits");
     }

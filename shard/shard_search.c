@@ -4,7 +4,7 @@
  *     filter -> a bitmap for each segment and chunk (filter_rows.h)
  *     each segment: by its index, among its living (or matching) rows    \  one heap of the
  *     each growing chunk: an exact scan of the same                      /  k best
- *     k winners -> ids, versions; a lazy filter is tested only here (shard_lazy.c)
+ *     k winners -> ids, versions; a pass judges them, and may go back for more (shard_pass.c)
  *
  * Nothing here waits for a writer: a generation is pinned by a counter, and state.mdb is read in a
  * transaction. (With a filter it may, when a writer leaves no gap: shard__view_begin.) Without a
@@ -69,6 +69,9 @@ static enum shoal_err check_query(const struct schema *schema, const struct shar
         return err_set(why, SHOAL_EVALIDATION, "min_recall is %g, not in 0..1",
                        (double)q->params.min_recall);
     }
+    if (q->groups.key.len > 0 && (q->groups.limit == 0 || q->groups.enough == 0)) {
+        return err_set(why, SHOAL_EINVAL, "groups without any hits");
+    }
     if (q->text.key.len > 0) {
         return q->text.mean > 0 || q->text.len == 0
                    ? SHOAL_OK
@@ -130,6 +133,9 @@ static enum shoal_err apply_filter(struct search *s, struct errbuf *why)
         .distance = s->space.distance,
     };
     if (s->space.kind != VECTOR_MULTI) { /* No curve says what a wider search of these finds. */
+        if (search__excludes_lazily(s)) {
+            return SHOAL_OK;
+        }
         search__allow_lazy(s, &forms);
     }
     enum shoal_err rc = filter_rows_cached(s->shard, s->q->filter, &forms, s->q->deadline_ns, &s->g,
@@ -143,43 +149,46 @@ static enum shoal_err apply_filter(struct search *s, struct errbuf *why)
         return rc;
     }
     take_space(s);
-    search__widen(s);
     s->filtered = !search_is_lazy(s) || s->matched.len < s->g->points;
     return SHOAL_OK;
 }
 
 /* --- search ----------------------------------------------------------------------------------- */
 
+/* Fills the topk with the k best rows; *len_out: those within the threshold. */
+static enum shoal_err rank(struct search *s, size_t *len_out, struct errbuf *why)
+{
+    TRY(s->pass.steps > 0 ? shard__check_deadline(s->shard, s->q->deadline_ns, why) : SHOAL_OK);
+    if (s->q->text.key.len > 0) {
+        return search__text(s, len_out, why);
+    }
+    s->plan->matched = s->filtered ? s->matched.len : s->g->points;
+    TRY(search__begin_pass(s, why));
+    TRY(s->q->scorer.kind != SCORER_NEAREST ? search__score(s, why) : search__nearest(s, why));
+    *len_out = search__finish(s);
+    s->plan->has_more = s->k < s->q->k && *len_out == s->k;
+    return SHOAL_OK;
+}
+
 static enum shoal_err search_generation(struct search *s, struct shard_hit *hits, size_t *n_out,
                                         struct errbuf *why)
 {
-    enum shoal_err rc = shard__check_deadline(s->shard, s->q->deadline_ns, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    if (s->q->text.key.len > 0) {
-        return search__text(s, hits, n_out, why);
-    }
-    if (s->q->ids != NULL) {
+    const bool is_text = s->q->text.key.len > 0;
+    TRY(shard__check_deadline(s->shard, s->q->deadline_ns, why));
+    if (!is_text && s->q->ids != NULL) {
         return search__listed(s, hits, n_out, why);
     }
-    if (!filter_is_empty(s->q->filter)) {
-        rc = apply_filter(s, why);
-        if (rc != SHOAL_OK) {
-            return rc;
-        }
+    TRY(is_text || filter_is_empty(s->q->filter) ? SHOAL_OK : apply_filter(s, why));
+    size_t len = 0;
+    do {
+        TRY(rank(s, &len, why));
+        TRY(search__winners(s, len, hits, n_out, why));
+        assert(*n_out <= len);
+    } while (search__continue(s, len, *n_out));
+    if (!is_text) {
+        search__write_plan(s);
     }
-    s->plan->matched = s->filtered ? s->matched.len : s->g->points;
-    rc = s->q->scorer.kind != SCORER_NEAREST ? search__score(s, why) : search__nearest(s, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    const size_t len = search__finish(s);
-    s->plan->has_more = s->k < s->q->k && len == s->k;
-    rc = search__winners(s, len, hits, n_out, why);
-    assert(*n_out <= len);
-    search__write_plan(s);
-    return rc;
+    return SHOAL_OK;
 }
 
 /* *lost: so many gaps are among the best. */
@@ -217,12 +226,13 @@ static enum shoal_err search_once(struct shard *shard, const struct shard_query 
         shard__note_search(shard);
     }
     if (plan->segments > 0 && q->scorer.kind == SCORER_NEAREST && s.space.kind == VECTOR_DENSE &&
-        s.lost == 0) {
+        s.lost == 0 && !search_has_groups(&s)) {
         s.q = q;
         search__offer_sample(&s, hits, *n_out);
     }
 done:
     *lost = s.lost;
+    search__end_pass(&s);
     row_set_release(&s.matched);
     mem_free(s.scratch);
     shard__leave(shard, s.g);

@@ -3,7 +3,9 @@
  *     shard_search.c   checks a query, evaluates its filter, and has it answered by one of these:
  *     shard_nearest.c  nearness to one vector, by the indexes
  *     shard_share.c    the hits and the effort of a shard that has a share of the points
- *     shard_lazy.c     how many rows are ranked if the filter is tested afterwards
+ *     shard_pass.c     the steps of a search whose rows are judged after they are ranked
+ *     shard_groups.c   which of these rows fit into groups
+ *     shared_scan.c    one scan for the exact searches of a batch
  *     shard_rescore.c  the vectors of all segments' best rows, read from the disk together
  *     shard_score.c    scorers over many examples, and the scoring of points that are listed
  *     shard_formula.c  the scores of listed points by a formula
@@ -15,6 +17,7 @@
 #ifndef SHOAL_SHARD_SHARD_SEARCH_H
 #define SHOAL_SHARD_SHARD_SEARCH_H
 
+#include "base/hash_map.h"
 #include "index/scan.h"
 #include "shard/filter/formula.h"
 #include "shard/filter_rows.h"
@@ -28,12 +31,32 @@
  * SEARCH_GROWING there, and counted from the first chunk, for growing rows. */
 #define SEARCH_GROWING UINT32_MAX
 
+/* The groups of the rows that one step has accepted. */
+struct search_groups {
+    struct arena arena;
+    struct json_path path;
+    struct hash_map places;     /* in `counts`, by key */
+    struct group_count *counts; /* by their best rows */
+    size_t len, cap;
+    uint32_t rows; /* that were judged */
+    uint64_t held; /* rows of the best groups, up to enough of each */
+};
+
+struct search_pass {
+    struct shard_query q;            /* the search's, with the k of this step */
+    struct index_progress **indexes; /* of each segment; NULL for texts */
+    struct row_set rejected;         /* in the steps so far; no set for texts */
+    struct search_groups groups;
+    uint64_t held_before; /* by the groups of the step before */
+    uint32_t steps;       /* before this one */
+};
+
 struct search {
     struct shard *shard;
     const struct shard_query *q;
-    struct shard_query wide; /* what `q` points to under a lazy filter: it has a larger k */
-    uint32_t wanted;         /* the k that the caller has asked for */
-    uint32_t tries;          /* before this one */
+    struct search_pass pass;
+    uint32_t wanted;    /* the k that the caller has asked for */
+    uint32_t tries;     /* before this one */
     struct space space; /* the distance is the query's, and the element that of the rows which are
                            compared one by one */
     struct space_options options; /* as they were when it began */
@@ -44,6 +67,7 @@ struct search {
     struct row_set matched;
     struct filter_trace trace; /* filtered */
     uint32_t tenant_graphs;    /* that answered instead of a segment's whole index */
+    uint32_t shared_segments;  /* whose hits a shared scan has found */
     bool filtered;
     bool is_sample;         /* It is to find what an earlier search missed. */
     struct index_hit *room; /* k and spare ones */
@@ -69,6 +93,23 @@ static inline bool search_is_lazy(const struct search *s)
     return s->trace.share > 0;
 }
 
+static inline bool search_has_groups(const struct search *s)
+{
+    return s->q->groups.key.len > 0 && s->q->ids == NULL;
+}
+
+static inline bool search_is_pass(const struct search *s)
+{
+    return s->q == &s->pass.q;
+}
+
+static inline bool search__has_enough(const struct search *s, size_t accepted)
+{
+    const struct shard_groups *q = &s->q->groups;
+    return accepted == s->wanted ||
+           (search_has_groups(s) && s->pass.groups.held == (uint64_t)q->limit * q->enough);
+}
+
 /* --- shard_search.c --------------------------------------------------------------------------- */
 
 /* shard_search for the recall sampler, whose query is exact. It spares vectors that are on the
@@ -89,6 +130,8 @@ bool search__segment_filter(const struct search *s, size_t i, struct index_filte
 bool search__chunk_filter(const struct search *s, size_t i, struct index_filter *out);
 /* Whether the query is for growing rows as well. */
 bool search__wants_growing(const struct search *s);
+/* Copies a vector of the query's length, as the index wants it. */
+void search__scale(const struct search *s, const float *vector, float *out);
 /* One block for all that a search by nearness needs without a filter: room, topk, and the vector
  * as the index wants it. */
 SHOAL_MUST_CHECK enum shoal_err search__prepare(struct search *s, struct errbuf *why);
@@ -110,14 +153,33 @@ void search__take_share(struct search *s);
 /* Of the effort that finds all hits of the query, the part that this search needs. */
 float search__share_of_effort(const struct search *s);
 
-/* --- shard_lazy.c ----------------------------------------------------------------------------- */
+/* --- shard_pass.c ----------------------------------------------------------------------------- */
 
 /* Sets the sample that lets the filter stay lazy. */
 void search__allow_lazy(const struct search *s, struct filter_forms *forms);
-/* If the filter has stayed lazy, the search asks for more rows from now on. */
-void search__widen(struct search *s);
+/* Makes a filter lazy that excludes a few ids and needs no payloads. Returns whether it did. */
+bool search__excludes_lazily(struct search *s);
+/* With a lazy filter or groups, the search is a pass from now on, and k that of its first step. */
+SHOAL_MUST_CHECK enum shoal_err search__begin_pass(struct search *s, struct errbuf *why);
+/* After a step has ranked and accepted so many rows: returns whether there is another. */
+bool search__continue(struct search *s, size_t ranked, size_t accepted);
+void search__end_pass(struct search *s); /* of any search, while it has its generation */
 /* An effort that a caller names is meant for the rows that match. */
 uint32_t search__widen_effort(const struct search *s, uint32_t effort, uint32_t most);
+
+/* --- shard_groups.c --------------------------------------------------------------------------- */
+
+/* Before the rows of a step are judged, best first. SHOAL_EPARSE: the key is no path. */
+SHOAL_MUST_CHECK enum shoal_err search__groups_begin(struct search *s, struct errbuf *why);
+SHOAL_MUST_CHECK enum shoal_err search__groups_judge(struct search *s, struct slice payload,
+                                                     bool *is_accepted, struct errbuf *why);
+
+/* --- shared_scan.c ---------------------------------------------------------------------------- */
+
+/* As segment_search into s->room, for an exact query with a shared scan. */
+SHOAL_MUST_CHECK enum shoal_err search__scan_shared(struct search *s, const struct segment *segment,
+                                                    const struct index_query *q, size_t *n_out,
+                                                    struct errbuf *why);
 
 /* --- shard_rescore.c -------------------------------------------------------------------------- */
 
@@ -169,16 +231,15 @@ void search__formula_end(struct search_formula *f); /* a zeroed one is fine */
 
 /* --- shard_text.c ----------------------------------------------------------------------------- */
 
-/* The whole search by words. */
-SHOAL_MUST_CHECK enum shoal_err search__text(struct search *s, struct shard_hit *hits,
-                                             size_t *n_out, struct errbuf *why);
+/* Fills the topk by words and finishes it. *len_out: as search__finish. */
+SHOAL_MUST_CHECK enum shoal_err search__text(struct search *s, size_t *len_out, struct errbuf *why);
 
 /* --- shard_winners.c -------------------------------------------------------------------------- */
 
 /* Sorts what the topk holds and drops what is beyond the threshold. */
 size_t search__finish(struct search *s);
 /* The points of the first `len` rows, with their versions, as many as are wanted. Those that were
- * deleted meanwhile or fail a lazy filter are left out; s->lost tells if that leaves a gap. */
+ * deleted meanwhile, or that a pass rejects, are left out. Outside a pass s->lost counts them. */
 SHOAL_MUST_CHECK enum shoal_err search__winners(struct search *s, size_t len,
                                                 struct shard_hit *hits, size_t *n_out,
                                                 struct errbuf *why);

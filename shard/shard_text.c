@@ -194,7 +194,10 @@ static enum shoal_err rank(struct texts *t, struct errbuf *why)
     if (rc != SHOAL_OK) {
         return rc;
     }
-    search__widen(s);
+    rc = search__begin_pass(s, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
     s->scratch = mem_calloc(s->k, sizeof(struct scan_hit));
     if (s->scratch == NULL) {
         return no_memory(why);
@@ -226,12 +229,10 @@ static enum shoal_err place_best(struct texts *t, size_t len, struct errbuf *why
     return SHOAL_OK;
 }
 
-enum shoal_err search__text(struct search *s, struct shard_hit *hits, size_t *n_out,
-                            struct errbuf *why)
+enum shoal_err search__text(struct search *s, size_t *len_out, struct errbuf *why)
 {
     const struct shard_query *q = s->q;
     struct texts t = { .s = s };
-    size_t len = 0;
     arena_init(&t.scratch, BYTES_MAX);
     t.filter = q->ids == NULL ? q->filter : NULL;
     enum shoal_err rc = shard__view_begin_filtered(s->shard, t.filter, &t.view, why);
@@ -246,11 +247,11 @@ enum shoal_err search__text(struct search *s, struct shard_hit *hits, size_t *n_
     if (rc != SHOAL_OK) {
         goto done;
     }
-    len = search__finish(s);
-    rc = place_best(&t, len, why);
+    *len_out = search__finish(s);
+    rc = place_best(&t, *len_out, why);
 done:
     shard__view_end(&t.view);
     arena_release(&t.scratch);
     (void)snprintf(s->plan->text, sizeof(s->plan->text), "texts by %zu words", q->text.len);
-    return rc == SHOAL_OK ? search__winners(s, len, hits, n_out, why) : rc;
+    return rc;
 }

@@ -62,6 +62,11 @@ static enum shoal_err check_gone(const struct search *s, struct store_txn *txn,
     return err_set(why, SHOAL_ECORRUPT, "state.mdb: point %s has a row and is not there", text);
 }
 
+static bool reads_payloads(const struct search *s)
+{
+    return search_has_groups(s) || (search_is_lazy(s) && filter_needs_payload(s->q->filter));
+}
+
 /* The points of the best rows from `first` on, as many as a batch takes. */
 static enum shoal_err get_points(const struct search *s, struct store_txn *txn, size_t first,
                                  size_t len, struct state_batch *b, struct errbuf *why)
@@ -75,7 +80,7 @@ static enum shoal_err get_points(const struct search *s, struct store_txn *txn, 
                            segment_info(segment)->id, place.at);
         }
     }
-    return state_batch_get(shard__state(s->shard), txn, b, search_is_lazy(s), why);
+    return state_batch_get(shard__state(s->shard), txn, b, reads_payloads(s), why);
 }
 
 /* The points as they are by now: some may be gone, or changed so that they do not match any more.
@@ -98,7 +103,7 @@ static enum shoal_err take_points(struct search *s, size_t len, struct shard_hit
                                .filter = s->q->ids == NULL ? s->q->filter : NULL };
     size_t kept = 0;
     struct state_batch batch;
-    for (size_t i = 0; i < len && kept < s->wanted; i++) {
+    for (size_t i = 0; i < len && !search__has_enough(s, kept); i++) {
         const size_t at = i % STATE_BATCH_MAX;
         rc = at == 0 ? get_points(s, txn, i, len, &batch, why) : SHOAL_OK;
         if (rc != SHOAL_OK) {
@@ -111,8 +116,11 @@ static enum shoal_err take_points(struct search *s, size_t len, struct shard_hit
         } else if (search_is_lazy(s) || seen->point.version > s->g->applied) {
             test.payload = seen->payload;
             rc = shard__is_met(&test, &seen->id, &seen->point, &met, why);
-            s->trace.asked += search_is_lazy(s);
         }
+        if (rc == SHOAL_OK && met && search_has_groups(s)) {
+            rc = search__groups_judge(s, seen->payload, &met, why);
+        }
+        s->trace.asked += reads_payloads(s);
         if (rc != SHOAL_OK) {
             goto done;
         }
@@ -120,6 +128,9 @@ static enum shoal_err take_points(struct search *s, size_t len, struct shard_hit
             hits[kept].id = seen->id;
             hits[kept].score = s->top.hits[i].score;
             hits[kept++].version = seen->point.version;
+        } else if (s->pass.rejected.parts != NULL) {
+            const struct row_place place = place_of(s->top.hits[i].row);
+            row_set_add(&s->pass.rejected, &place);
         }
     }
     *n_out = kept;
@@ -148,18 +159,28 @@ static void read_winners_ahead(const struct search *s, size_t len)
     store_expect_disk(state_store(shard__state(s->shard)), on_disk);
 }
 
+/* Returns how many rows are left. */
+static size_t drop_rejected(struct search *s, size_t len)
+{
+    size_t kept = 0;
+    for (size_t i = 0; i < len; i++) {
+        const struct row_place place = place_of(s->top.hits[i].row);
+        s->top.hits[kept] = s->top.hits[i];
+        kept += !row_set_has(&s->pass.rejected, &place);
+    }
+    return kept;
+}
+
 enum shoal_err search__winners(struct search *s, size_t len, struct shard_hit *hits, size_t *n_out,
                                struct errbuf *why)
 {
     *n_out = 0;
     assert(len <= s->top.len);
+    len = s->pass.rejected.len > 0 ? drop_rejected(s, len) : len;
+    TRY(search_has_groups(s) ? search__groups_begin(s, why) : SHOAL_OK);
     read_winners_ahead(s, len);
-    const enum shoal_err rc = take_points(s, len, hits, n_out, why);
+    TRY(take_points(s, len, hits, n_out, why));
     search__sort_ties(hits, *n_out);
-    if (search_is_lazy(s)) { /* Unless the ranking has run out of rows, it has more matches. */
-        s->lost += *n_out < s->wanted && len == s->k;
-    } else {
-        s->lost += len - *n_out;
-    }
-    return rc;
+    s->lost += search_is_pass(s) ? 0 : len - *n_out;
+    return SHOAL_OK;
 }

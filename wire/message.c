@@ -236,6 +236,11 @@ static const struct message_row search_rows[] = {
     FIELD(of.flow, UINT64_MAX),
     FIELD(of.search.share, 0),
     FIELD(of.what.small_bytes, UINT32_MAX),
+    FIELD(of.search.groups.key, WIRE_KEY_MAX),
+    FIELD(of.search.groups.limit, UINT32_MAX),
+    FIELD(of.search.groups.size, UINT32_MAX),
+    FIELD(of.search.groups.enough, UINT32_MAX),
+    FIELD(of.search.groups.has_all_points, 0),
     RAW_IF_SET(of.search.scorer.lens, of.search.scorer.examples_len),
     RAW_COUNTED(of.search.vector, count_words),
     RAW_IF_SET(of.search.scorer.weights, of.search.scorer.examples_len),
@@ -350,6 +355,7 @@ static const struct message_row found_rows[] = {
     FIELD(work, UINT64_MAX),
     FIELD(plan.has_more, 0),
     FIELD(plan.has_payloads, 0),
+    FIELD(plan.is_cut, 0),
 };
 static const struct message_table found = { TABLE(found_rows, 6),
                                             .spaces_at = offsetof(OF, spaces) };

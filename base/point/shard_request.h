@@ -29,6 +29,7 @@
 struct filter;
 struct formula;
 struct index_prepared;
+struct shared_scan;
 
 /* --- searches --------------------------------------------------------------------------------- */
 
@@ -84,6 +85,16 @@ struct shard_text {
     float mean; /* mean length of a text, in words */
 };
 
+/* The hits are for groups (query/groups.h). The shard leaves out those that fit into none, and
+ * stops when its best groups have enough. Versions up to 0.5.0 ignore this, and give k hits. */
+struct shard_groups {
+    struct slice key;    /* path; empty: no groups */
+    uint32_t limit;      /* groups */
+    uint32_t size;       /* hits of a group */
+    uint32_t enough;     /* of these in this shard, 1..size */
+    bool has_all_points; /* So its best groups are those of the answer. */
+};
+
 /* A search by a vector, a scorer, a formula or a text. */
 struct shard_query {
     uint32_t space;         /* number */
@@ -100,11 +111,13 @@ struct shard_query {
     size_t ids_len;
     struct shard_formula formula; /* needs ids */
     struct shard_text text;
+    struct shard_groups groups;
     uint32_t k; /* 1..SEARCH_K_MAX */
     /* The shard has this share of the points that are searched, whichever the query is. It may then
      * answer with fewer than k hits (plan.has_more). 0: it may have them all. */
     float share;
     const struct index_prepared *prepared; /* of `vector`, in this process; may be NULL */
+    struct shared_scan *shared_scan;       /* likewise (shard/shared_scan.h) */
     struct search_params params;
     bool has_threshold;
     float threshold;             /* scores must be better */
@@ -128,6 +141,7 @@ struct shard_plan {
     uint32_t effort;   /* with min_recall: the largest ef or nprobe used; else 0 */
     float recall;      /* with min_recall: the lowest recall measured at such an effort */
     bool has_more;     /* Its share ended the hits before k. */
+    bool is_cut;       /* It has stopped for its groups, and may have further hits. */
     bool has_payloads; /* They were small enough to come along (shard_fetch.small_bytes). */
     char text[160];    /* "filter 1234 of 340000 -> exact scan" */
 };

@@ -232,6 +232,7 @@ static enum shoal_err answer_with(struct plan_run *run, struct query_answer *out
     const uint32_t offset = offset_of(run->plan);
     const size_t skipped = offset < root->len ? offset : root->len;
     out->len = root->len - skipped;
+    out->is_cut = root->ask.is_cut;
     out->hits = arena_array(run->ctx->arena, out->len, sizeof(*out->hits));
     if (out->hits == NULL) {
         return SHOAL_ENOMEM;

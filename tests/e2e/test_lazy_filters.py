@@ -150,6 +150,45 @@ def test_groups_are_the_best_and_full_also_of_distant_points(nodes, points, key)
             (name, hits[:size]) for name, hits in list(truth.items())[:10]]
 
 
+@pytest.mark.parametrize("shards", [1, 5])
+def test_groups_of_several_keys_and_of_an_example_equal_a_scan(nodes, points, shards):
+    r, path = random.Random(SEED + 6), f"/collections/groups{shards}"
+    ok(nodes[0], "PUT", path, {"vectors": {"size": DIM, "distance": "Dot"}, "shard_number": shards,
+                               "replication_factor": 1})
+    ok(nodes[0], "PUT", f"{path}/points?wait=true", {"points": points})
+    until(lambda: nodes[1].call("GET", path, headers=AS_OPERATOR)[0] == 200, nodes)
+    for i in range(rounds(12, 120)):
+        key, size, example = r.choice(["document", "dates"]), r.choice([1, 3, 8]), r.choice(points)
+        some, holds = random_filter(r) if i % 3 == 0 else (None, lambda _: True)
+        truth = defaultdict(list)
+        for p in ranked([p for p in points if p is not example], example["vector"], holds):
+            values = p["payload"][key]
+            for value in sorted(set(values)) if key == "dates" else [values]:
+                truth[value].append(p["id"])
+        groups = ok(nodes[i % 2], "POST", f"{path}/points/query/groups", {
+            "query": example["id"], "group_by": key, "limit": 5, "group_size": size, "filter": some,
+            "params": EXACT})["groups"]
+        assert [(g["id"], ids(g["hits"])) for g in groups] == [
+            (name, hits[:size]) for name, hits in list(truth.items())[:5]]
+
+
+@pytest.mark.usefixtures("points")
+def test_exact_searches_of_a_batch_share_a_scan_and_find_what_they_find_alone(nodes):
+    r = random.Random(SEED + 7)
+    common = {"must": [{"key": "indexed", "range": {"lt": 250}}]}
+    for first in (None, common):
+        searches = [{"query": vector(r), "limit": r.choice([1, 10, 40]), "offset": i % 3,
+                     "filter": random_filter(r)[0] if i % 7 == 6 else first, "params": EXACT}
+                    for i in range(75)]
+        for node in nodes:
+            together = ok(node, "POST", f"{C}/points/query/batch", {"searches": searches})
+            assert [t["points"] for t in together] == [search(node, **s) for s in searches]
+    plain = [{"query": vector(r), "params": EXACT} for _ in range(3)]
+    traced = [node.call("POST", f"{C}/points/query/batch?trace=true", {"searches": plain},
+                        headers=AS_OPERATOR) for node in nodes]
+    assert str(traced).count("shared in") == 2 * 3  # Each of two shards is local to one node.
+
+
 def test_a_few_points_are_ordered_once_for_each_of_their_values(nodes, points):
     r = random.Random(SEED + 4)
     for _ in range(20):

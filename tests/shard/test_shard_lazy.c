@@ -172,6 +172,70 @@ static void test_rare_and_distant_matches_are_all_found(void **state)
     assert_true(recall_under(*state, "", "x", 1, 100, usual, &plan) >= 0.94);
 }
 
+/* Half of all rows match, but few of those that are nearest to these queries. */
+static void test_a_search_goes_on_where_too_few_of_its_rows_match(void **state)
+{
+    struct rand_seeded rand;
+    size_t continued = 0;
+    rand_seeded_init(&rand, test_seed());
+    for (int i = 0; i < QUESTIONS; i++) {
+        float vector[DIM];
+        test_vector(&rand.source, DISTANCE_EUCLID, DIM, vector);
+        vector[0] = 0.7F;
+        const struct shard_query q = { .vector = vector, .filter = below("", "x", 1) };
+        const struct result got = ask(*state, q);
+        const char *at = strstr(got.plan.text, "continued to ");
+        if (at != NULL) { /* Only the hits were read twice. */
+            assert_true(payloads_read(&got.plan) < strtoul(at + 13, NULL, 10) + 6 * K);
+            continued++;
+        }
+    }
+    assert_true(continued > 0);
+    struct shard_plan plan;
+    assert_true(recall_under(*state, "", "x", 1, 0.7F, (struct search_params){ 0 }, &plan) >= 0.95);
+}
+
+static void test_excluded_ids_are_passed_over(void **state)
+{
+    enum { NEAREST = 300 };
+    static struct shard_hit nearest[NEAREST + K];
+    static struct point_id ids[NEAREST];
+    struct rig *r = *state;
+    const float vector[DIM] = { 0 };
+    struct shard_query q = { .vector = vector, .k = NEAREST + K, .params.exact = true };
+    struct shard_plan plan;
+    SCOPED(arena_release) struct arena arena;
+    const struct filter *listed = NULL;
+    size_t len = 0;
+    arena_init(&arena, FILTER_BYTES_MAX);
+    assert_int_equal(shard_search(r->shard, &q, nearest, &len, &plan, NULL), SHOAL_OK);
+    for (size_t i = 0; i < NEAREST; i++) {
+        ids[i] = nearest[i].id;
+    }
+    assert_int_equal(filter_has_id(ids, NEAREST, &arena, &listed), SHOAL_OK);
+    assert_int_equal(filter_none(&listed, 1, &arena, &q.filter), SHOAL_OK);
+    const struct result got = ask(r, q);
+    assert_non_null(strstr(got.plan.text, "continued to "));
+    assert_int_equal(got.len, K);
+    for (size_t i = 0; i < K; i++) {
+        assert_int_equal(point_id_compare(&got.hits[i].id, &nearest[NEAREST + i].id), 0);
+    }
+}
+
+static void test_a_pass_gives_only_the_hits_of_the_best_groups_and_ends(void **state)
+{
+    const float vector[DIM] = { 0 };
+    struct shard_query q = { .vector = vector };
+    q.groups = (struct shard_groups){ SLICE_LIT("turn"), 2, 3, 3, true };
+    struct result got = ask(*state, q);
+    assert_int_equal(got.len, 6);
+    assert_true(got.plan.is_cut && payloads_read(&got.plan) < 40);
+    q.groups.limit = 3; /* There is no third. */
+    got = ask(*state, q);
+    assert_int_equal(got.len, 6);
+    assert_true(got.plan.is_cut && payloads_read(&got.plan) < 400);
+}
+
 static void test_a_threshold_ends_a_lazy_search(void **state)
 {
     const float vector[DIM] = { 0 };
@@ -223,6 +287,14 @@ int main(void)
                                         rig_teardown),
         cmocka_unit_test_setup_teardown(test_a_count_is_estimated_only_where_many_payloads_match,
                                         setup_lists, rig_teardown),
+        cmocka_unit_test_setup_teardown(test_a_search_goes_on_where_too_few_of_its_rows_match,
+                                        setup_graph, rig_teardown),
+        cmocka_unit_test_setup_teardown(test_a_search_goes_on_where_too_few_of_its_rows_match,
+                                        setup_lists, rig_teardown),
+        cmocka_unit_test_setup_teardown(test_excluded_ids_are_passed_over, setup_lists,
+                                        rig_teardown),
+        cmocka_unit_test_setup_teardown(test_a_pass_gives_only_the_hits_of_the_best_groups_and_ends,
+                                        setup_graph, rig_teardown),
     };
     return cmocka_run_group_tests_name("lazy filters", tests, NULL, NULL);
 }

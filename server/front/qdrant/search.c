@@ -6,6 +6,7 @@
 #include "base/pool_each.h"
 #include "base/scope.h"
 #include "base/thread.h"
+#include "query/batch.h"
 #include "server/front/http/routes.h"
 #include "server/front/http/trace.h"
 #include "server/front/qdrant/points.h"
@@ -157,11 +158,16 @@ static enum shoal_err put_answers(struct rest_call *call, const struct search_ba
     return SHOAL_OK;
 }
 
+static unsigned threads_of(const struct rest_call *call)
+{
+    return call->base.options.trace ? 1 : thread_cores();
+}
+
 /* Side by side on as many threads as there are cores, as far as others leave them. */
 static enum shoal_err answer_all(struct rest_call *call, const struct rest_queries *queries,
                                  bool alone)
 {
-    const unsigned helpers = call->base.options.trace ? 0 : thread_cores() - 1;
+    const unsigned helpers = threads_of(call) - 1;
     struct search_batch b = {
         .call = call,
         .queries = queries,
@@ -201,6 +207,14 @@ static enum shoal_err run_batch(struct rest_call *call, rest_parse_query_fn *par
     call_lap(&call->base, STAGE_PLAN);
     TRY(rc);
     TRY(admit(call, queries.list, queries.len, &points.documents));
+    SCOPED(query_batch_end) struct query_batch batch = { .len = 0 };
+    struct query_plan **plans = arena_array(call->base.arena, queries.len, sizeof(*plans));
+    TRY_ALLOC(plans);
+    for (size_t i = 0; i < queries.len; i++) {
+        plans[i] = &queries.list[i].plan;
+    }
+    TRY(query_batch_begin(&batch, points.collection, plans, queries.len, threads_of(call),
+                          call->base.arena));
     return answer_all(call, &queries, alone);
 }
 
