@@ -54,8 +54,9 @@ struct field {
     struct text_rules text; /* FIELD_TEXT */
     bool scores;            /* FIELD_TEXT: may be ranked by BM25 */
     bool lookup, range;     /* FIELD_INTEGER: for conditions by value, by range */
-    /* FIELD_KEYWORD: the definition names prefixes; FIELD_TEXT: phrases. Both work without, but
-     * strict mode accepts such a filter only when the definition does (filter_audit.h). */
+    /* FIELD_KEYWORD: the definition names prefixes; FIELD_TEXT: phrases, for which the index keeps
+     * positions. Both work without, but strict mode accepts such a filter only when the definition
+     * does (filter_audit.h). */
     bool prefixes, phrases;
     bool tenant;  /* FIELD_KEYWORD, FIELD_UUID: each value is a tenant */
     bool spelled; /* FIELD_UUID: an old index, in which each spelling of a UUID has its own value */

@@ -565,15 +565,16 @@ static enum shoal_err cut(struct word_cutting c, struct slice text, bool with_va
 enum shoal_err text_tokens(const struct text_rules *r, struct slice text, bool query,
                            text_token_fn *each, void *arg)
 {
-    const struct word_cutting c = { .rules = r, .query = query, .each = each, .arg = arg };
-    return cut(c, text, !query);
+    return text_words_cut(r, text, query, NULL, each, arg);
 }
 
-enum shoal_err text_words_cut(const struct text_rules *r, struct slice text, text_word_fn *skips,
-                              text_token_fn *each, void *arg)
+enum shoal_err text_words_cut(const struct text_rules *r, struct slice text, bool query,
+                              text_word_fn *skips, text_token_fn *each, void *arg)
 {
-    const struct word_cutting c = { .rules = r, .skips = skips, .each = each, .arg = arg };
-    return cut(c, text, true);
+    const struct word_cutting c = {
+        .rules = r, .query = query, .skips = skips, .each = each, .arg = arg
+    };
+    return cut(c, text, !query);
 }
 
 static bool count_token(void *count, struct slice token)

@@ -7,11 +7,11 @@
 
 #include "shard/field/text_rules.h"
 
-/* Comes before the tokens of each word, which true skips. Under the same rules, the tokens depend
- * only on the word and the context. */
+/* Comes before the tokens of each word, which true skips. Under the same rules and `query`, the
+ * tokens depend only on the word and the context. */
 typedef bool text_word_fn(void *arg, struct slice word, uint32_t context);
-/* Is text_tokens for a document. `skips` may be NULL. */
-enum shoal_err text_words_cut(const struct text_rules *r, struct slice text, text_word_fn *skips,
-                              text_token_fn *each, void *arg);
+/* Is text_tokens with `skips`, which may be NULL. */
+enum shoal_err text_words_cut(const struct text_rules *r, struct slice text, bool query,
+                              text_word_fn *skips, text_token_fn *each, void *arg);
 
 #endif

@@ -148,7 +148,9 @@ static bool move_rows(struct word_part *from, uint32_t last, uint64_t *to)
         from->live -= (uint32_t)__builtin_popcountll(moved);
     }
     from->is_dirty = true;
-    assert(from->live == 0 || word_part_is_pending(from)); /* Its counts do not matter. */
+    if (from->live > 0) { /* It is indexed in pieces. */
+        recount(from);
+    }
     return true;
 }
 

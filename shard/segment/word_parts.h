@@ -23,6 +23,7 @@ struct word_part {
     struct bits *rows;            /* ROWS_BLOCK bits */
     uint64_t texts, tokens;       /* as word_segment_count gives them for these rows */
     bool is_dirty;                /* Its rows are no longer as they are listed. */
+    bool is_outdated;             /* Its file lacks the positions that its index asks for. */
 };
 
 /* Zeroed: there are none. */

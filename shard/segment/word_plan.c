@@ -120,6 +120,11 @@ static void plan_block(const struct block_parts *b, bool is_full, uint64_t compa
     uint64_t total = 0;
     uint64_t most = 0;
     for (const struct word_part *part = b->begin; part < b->end; part++) {
+        if (part->is_outdated && !word_part_is_pending(part)) {
+            take_if(true, part, plan);
+            plan->is_pending = true;
+            return;
+        }
         const uint64_t size = is_mergeable(part) ? size_of(part) : 0;
         total += size;
         most = size > most ? size : most;

@@ -6,6 +6,9 @@
  * again only when a quarter of it lies elsewhere or half of it is dead. Blocks are never merged
  * with each other, so a posting is written about three times, however large the shard grows.
  *
+ * An outdated part is indexed again from its payloads before anything else of its block is merged,
+ * since that merge would lose the positions of the others. It serves searches meanwhile.
+ *
  * Threads: pure functions. A plan borrows from its parts. */
 #ifndef SHOAL_SHARD_WORD_PLAN_H
 #define SHOAL_SHARD_WORD_PLAN_H

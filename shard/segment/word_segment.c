@@ -51,9 +51,10 @@ static enum shoal_err wrap(const char *bytes, size_t len, bool is_file, struct w
     struct word_head h = { .version = 0 };
     memcpy(&h, bytes, len < sizeof(h) ? 0 : sizeof(h));
     *out = NULL;
-    if (memcmp(h.magic, WORD_MAGIC, sizeof(h.magic)) != 0 || h.version != WORD_VERSION ||
-        h.bytes != len || len % sizeof(uint32_t) != 0 || h.slots == 0 || h.slots > ROWS_BLOCK ||
-        h.buckets == 0 || entries_begin(&h) + directory_bytes(&h) > len) {
+    if (memcmp(h.magic, WORD_MAGIC, sizeof(h.magic)) != 0 ||
+        (h.version != WORD_VERSION && h.version != WORD_VERSION_POSITIONS) || h.bytes != len ||
+        len % sizeof(uint32_t) != 0 || h.slots == 0 || h.slots > ROWS_BLOCK || h.buckets == 0 ||
+        entries_begin(&h) + directory_bytes(&h) > len) {
         return err_set(why, SHOAL_ECORRUPT, "the head of a word segment is damaged");
     }
     struct word_segment *s = mem_calloc(1, sizeof(*s) + (is_file ? h.buckets : 0));
@@ -66,6 +67,9 @@ static enum shoal_err wrap(const char *bytes, size_t len, bool is_file, struct w
     s->rows = (const void *)(s->lengths + h.slots);
     s->directory = (const void *)(bytes + len - directory_bytes(&h));
     s->is_dense = s->rows[h.slots - 1] + 1U - s->rows[0] == h.slots;
+    for (uint32_t i = 0; word_segment_has_positions(s) && i < h.slots; i++) {
+        s->has_long_rows = s->has_long_rows || s->lengths[i] > WORD_POSITIONS_LENGTH_MAX;
+    }
     atomic_init(&s->refs, 1);
     *out = s;
     return SHOAL_OK;
@@ -166,6 +170,15 @@ static bool group_is_valid(const struct rows_block *group)
     return rows == group->len;
 }
 
+static bool positions_ascend(struct word_positions p)
+{
+    size_t faults = 0;
+    for (size_t i = 1; i < p.len; i++) {
+        faults += p.at[i - 1] >= p.at[i];
+    }
+    return faults == 0;
+}
+
 static bool bucket_is_valid(const struct word_segment *s, uint32_t bucket)
 {
     const size_t end = s->directory[bucket + 1].begin;
@@ -185,6 +198,11 @@ static bool bucket_is_valid(const struct word_segment *s, uint32_t bucket)
             if (e.rows_at > end || (uint32_t)g.times <= times || !group_is_valid(&g.rows)) {
                 return false;
             }
+        }
+        /* Their number may be read from the directory, but not from behind it. */
+        const struct word_positions positions = word_entry_finish(s, &e);
+        if (e.rows_at > end || !positions_ascend(positions)) {
+            return false;
         }
         last = e.code;
         at = e.rows_at;
@@ -247,6 +265,19 @@ struct word_entry word_segment_entry(const struct word_segment *s, size_t at)
                                 .rows_at = groups_at + (size_t)head[4] * WORD_GROUP_HEAD };
 }
 
+struct word_positions word_entry_finish(const struct word_segment *s, struct word_entry *e)
+{
+    for (struct word_group skipped; word_entry_next(e, &skipped);) {
+    }
+    if (!word_segment_has_positions(s)) {
+        return (struct word_positions){ NULL, 0 };
+    }
+    const size_t at = e->rows_at + e->rows_at % sizeof(uint32_t);
+    const uint32_t *len = (const void *)(s->bytes + at);
+    e->rows_at = at + (1 + (size_t)*len) * sizeof(*len);
+    return (struct word_positions){ len + 1, *len };
+}
+
 bool word_segment_find(struct word_segment *s, uint64_t code, struct word_entry *out)
 {
     const uint32_t bucket = word_bucket_of(code, s->head.buckets);
@@ -258,13 +289,11 @@ bool word_segment_find(struct word_segment *s, uint64_t code, struct word_entry 
         atomic_store_explicit(&s->is_checked[bucket], true, memory_order_relaxed);
     }
     for (size_t at = s->directory[bucket].begin; at < s->directory[bucket + 1].begin;) {
-        struct word_group skipped;
         *out = word_segment_entry(s, at);
         if (out->code == code) {
             return true;
         }
-        while (word_entry_next(out, &skipped)) {
-        }
+        (void)word_entry_finish(s, out);
         at = out->rows_at;
     }
     *out = (struct word_entry){ .code = code };

@@ -14,6 +14,12 @@
  * the length of its shortest text, which bounds its scores. Its rows are ascending u16, or a bitmap
  * at a multiple of eight bytes. Searches use them in place.
  *
+ * In version 2, which indexes with `phrase_matching` have, each entry ends with the positions of
+ * its word: their number at a multiple of four bytes, then ascending u32, each a row in its upper
+ * half and a position in that row in its lower half. Positions count the tokens that a phrase can
+ * ask for, so no variants and no beginnings of words. One is left out before each text of a row, so
+ * that no phrase spans two texts or two rows.
+ *
  * A file is named after the checksum of its head and slots, which is compared when it is opened. A
  * bucket is checked when it is first read, so a start reads no entries.
  *
@@ -29,6 +35,7 @@
 
 #define WORD_MAGIC "SHOALWRD"
 #define WORD_VERSION 1U
+#define WORD_VERSION_POSITIONS 2U
 #define WORD_FILE_SUFFIX ".words"
 /* A longer word is known by its code alone, as are different words with one code. */
 #define WORD_TEXT_MAX 64U
@@ -37,6 +44,8 @@
 #define WORD_BITMAP_BYTES (ROWS_WORDS * sizeof(uint64_t))
 #define WORD_ENTRY_HEAD 10U
 #define WORD_GROUP_HEAD 6U
+/* A row with more tokens may lack its last positions, since each token takes up to two. */
+#define WORD_POSITIONS_LENGTH_MAX (UINT16_MAX / 2U)
 
 struct word_head {
     char magic[8];
@@ -80,9 +89,10 @@ struct word_segment {
     const uint32_t *lengths;
     const uint16_t *rows;
     const struct word_bucket *directory;
-    bool is_dense;                              /* Its slots are consecutive rows. */
-    uint64_t file;                              /* the checksum that names it; 0: it is in memory */
-    const struct word_files *files;             /* NULL if it is in memory */
+    bool is_dense;                  /* Its slots are consecutive rows. */
+    bool has_long_rows;             /* It has positions, and rows over WORD_POSITIONS_LENGTH_MAX. */
+    uint64_t file;                  /* the checksum that names it; 0: it is in memory */
+    const struct word_files *files; /* NULL if it is in memory */
     struct word_totals totals[WORD_TOTALS_MAX]; /* by hash */
     atomic_size_t refs;
     atomic_bool is_damaged;
@@ -100,7 +110,13 @@ struct word_entry {
     struct slice word;   /* empty: the rows have some word with this code */
     uint32_t groups_len; /* that are left */
     const char *base;
-    size_t head_at, rows_at; /* of the next group; behind the last, rows_at is the next entry's */
+    size_t head_at, rows_at; /* of the next group */
+};
+
+/* The positions of an entry that are left to read. They are borrowed from the segment. */
+struct word_positions {
+    const uint32_t *at;
+    size_t len;
 };
 
 /* Takes over `bytes` (mem_alloc) if it succeeds. Only head and slots are checked. The caller has
@@ -127,9 +143,17 @@ bool word_segment_find(struct word_segment *s, uint64_t code, struct word_entry 
 /* The entry at an offset of a checked segment. Entries lie between the directory's first and last
  * `begin`. */
 struct word_entry word_segment_entry(const struct word_segment *s, size_t at);
+/* Skips the groups that are left, and returns the positions, if the segment has any. Afterwards
+ * e->rows_at is the offset of the next entry. */
+struct word_positions word_entry_finish(const struct word_segment *s, struct word_entry *e);
 /* Counts the texts with any word among some of its rows, and their words. */
 void word_segment_count(struct word_segment *s, const struct rows_block *rows, uint64_t *texts,
                         uint64_t *tokens);
+
+static inline bool word_segment_has_positions(const struct word_segment *s)
+{
+    return s->head.version == WORD_VERSION_POSITIONS;
+}
 
 static inline uint32_t word_bucket_of(uint64_t code, uint32_t buckets)
 {

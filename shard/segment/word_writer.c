@@ -85,9 +85,10 @@ struct word_output {
     struct buf entries; /* for each its code and its offset */
 };
 
-static void output_init(struct word_output *o, uint32_t field, uint64_t block)
+static void output_init(struct word_output *o, uint32_t field, uint64_t block, bool has_positions)
 {
-    o->head = (struct word_head){ .version = WORD_VERSION, .field = field, .block = block };
+    const uint32_t version = has_positions ? WORD_VERSION_POSITIONS : WORD_VERSION;
+    o->head = (struct word_head){ .version = version, .field = field, .block = block };
     memcpy(o->head.magic, WORD_MAGIC, sizeof(o->head.magic));
     buf_init(&o->bytes, UINT32_MAX);
     buf_init(&o->keys, UINT32_MAX);
@@ -151,8 +152,9 @@ static void put_group(struct buf *bytes, size_t head_at, const uint64_t *keys, s
     memcpy(bytes->data + head_at, head, sizeof(head));
 }
 
-/* Writes the entry for the postings in o->keys, if there are any. `shift` is that of sort_keys. */
-static void put_entry(struct word_output *o, uint64_t code, struct slice word, unsigned shift)
+/* Writes the entry for the postings in o->keys, if there are any. `shift` is that of sort_keys.
+ * Returns the offset at which the caller appends its positions, or 0 if it takes none. */
+static size_t put_entry(struct word_output *o, uint64_t code, struct slice word, unsigned shift)
 {
     const size_t len = sort_keys(&o->keys, shift);
     const uint64_t *keys = (void *)o->keys.data;
@@ -165,7 +167,7 @@ static void put_entry(struct word_output *o, uint64_t code, struct slice word, u
     }
     char *room = len == 0 ? NULL : extend(&o->bytes, head_at - at + groups * WORD_GROUP_HEAD);
     if (room == NULL) {
-        return;
+        return 0;
     }
     bytes_put_le64(room, code >> 16 | (uint64_t)word.len << 48);
     bytes_put_le16(room + sizeof(code), (uint16_t)groups);
@@ -181,6 +183,19 @@ static void put_entry(struct word_output *o, uint64_t code, struct slice word, u
     }
     push(&o->entries, code);
     push(&o->entries, at);
+    return o->head.version == WORD_VERSION_POSITIONS &&
+                   extend_zeroed(&o->bytes, o->bytes.len % sizeof(uint32_t) + sizeof(uint32_t)) !=
+                       NULL
+               ? o->bytes.len
+               : 0;
+}
+
+/* Writes the number of the positions from this offset on, and returns it. */
+static uint32_t count_positions(struct word_output *o, size_t at)
+{
+    const uint32_t len = (uint32_t)((o->bytes.len - at) / sizeof(uint32_t));
+    bytes_put_le32(o->bytes.data + at - sizeof(len), len);
+    return len;
 }
 
 static void put_directory(struct word_output *o)
@@ -226,11 +241,13 @@ static enum shoal_err output_finish(struct word_output *o, bool has_failed,
 /* --- from tokens ------------------------------------------------------------------------------ */
 
 struct word_slot {
-    uint64_t code;              /* 0: the slot is free */
-    uint32_t word_at, word_len; /* in `words` */
-    uint32_t last, len;         /* of its postings */
+    uint64_t code;                  /* 0: the slot is free */
+    uint32_t word_at, word_len : 8; /* in `words` */
+    uint32_t len : 24, last;        /* of its postings */
+    uint32_t last_position;         /* 0: none, since the first of all is a posting */
 };
 
+/* A word's positions are a second chain of these, with the position in `times`. */
 struct word_posting {
     uint32_t before; /* the word's posting before this one */
     uint16_t row;    /* index into `rows` */
@@ -305,22 +322,42 @@ static bool grow_table(struct word_writer *w)
     return w->cache != NULL;
 }
 
-static inline bool add_posting(struct word_writer *w, struct word_slot *slot)
+static inline bool add_link(struct word_writer *w, uint32_t *last, uint16_t times)
 {
-    const uint16_t row = (uint16_t)(w->rows.len / sizeof(uint64_t));
-    w->length++;
-    if (slot->len > 0 && slot->last >= w->row_begin) {
-        struct word_posting *last = (struct word_posting *)(void *)w->postings.data + slot->last;
-        last->times = (uint16_t)(last->times + (last->times < UINT16_MAX));
-        return true;
-    }
     struct word_posting *next = extend(&w->postings, sizeof(*next));
     if (next == NULL) {
         w->has_failed = true;
         return false;
     }
-    *next = (struct word_posting){ .before = slot->last, .row = row, .times = 1 };
-    slot->last = (uint32_t)(w->postings.len / sizeof(*next) - 1);
+    *next = (struct word_posting){ *last, (uint16_t)(w->rows.len / sizeof(uint64_t)), times };
+    *last = (uint32_t)(w->postings.len / sizeof(*next) - 1);
+    return true;
+}
+
+/* A token that the row lacks, as an index of beginnings lacks an empty stem, leaves a gap. */
+static bool add_position(struct word_writer *w, struct word_slot *slot, bool is_in_row)
+{
+    w->position += is_in_row ? w->step : 0;
+    w->step = is_in_row ? 1 : 2;
+    return !is_in_row || w->position > UINT16_MAX ||
+           add_link(w, &slot->last_position, (uint16_t)w->position);
+}
+
+static inline bool add_posting(struct word_writer *w, struct word_slot *slot)
+{
+    const bool is_in_row = slot->len > 0 && slot->last >= w->row_begin;
+    if (w->step != 0) {
+        return add_position(w, slot, is_in_row);
+    }
+    w->length++;
+    if (is_in_row) {
+        struct word_posting *last = (struct word_posting *)(void *)w->postings.data + slot->last;
+        last->times = (uint16_t)(last->times + (last->times < UINT16_MAX));
+        return true;
+    }
+    if (!add_link(w, &slot->last, 1)) {
+        return false;
+    }
     slot->len++;
     return true;
 }
@@ -331,6 +368,7 @@ bool word_writer_repeat(struct word_writer *w, struct slice word, uint32_t conte
     if (w->cache == NULL || word.len > sizeof(w->cache->text)) {
         return false;
     }
+    context = w->step != 0 ? ~context : context; /* A word has other tokens in a phrase. */
     struct cut_word *e = &w->cache[(hash64(word.data, word.len) + context) & (cache_len(w) - 1)];
     if (e->context == context && slice_equal(word, slice_make(e->text, e->len))) {
         for (size_t i = 0; i < e->tokens_len; i++) {
@@ -352,8 +390,9 @@ bool word_writer_add(struct word_writer *w, uint64_t code, struct slice token)
     }
     struct word_slot *slot = slot_of(w, code);
     if (slot->code == 0) {
-        const uint32_t len = token.len <= WORD_TEXT_MAX ? (uint32_t)token.len : 0;
-        *slot = (struct word_slot){ code, (uint32_t)w->words.len, len, 0, 0 };
+        const uint8_t len = token.len <= WORD_TEXT_MAX ? (uint8_t)token.len : 0;
+        *slot =
+            (struct word_slot){ .code = code, .word_at = (uint32_t)w->words.len, .word_len = len };
         w->words_len++;
         w->has_failed = buf_append(&w->words, token.data, len) != SHOAL_OK;
     } else if (!slice_equal(token, buf_part(&w->words, slot->word_at, slot->word_len))) {
@@ -368,11 +407,16 @@ bool word_writer_add(struct word_writer *w, uint64_t code, struct slice token)
     return add_posting(w, slot) && !w->has_failed;
 }
 
+void word_writer_set_pass(struct word_writer *w, bool is_for_positions)
+{
+    w->step = is_for_positions ? 2 : 0;
+}
+
 void word_writer_end_row(struct word_writer *w, uint16_t row)
 {
     push(&w->rows, key_of(0, row, w->length));
     w->has_failed = w->has_failed || w->rows.failed != SHOAL_OK;
-    w->length = 0;
+    w->length = w->position = 0;
     w->row_begin = (uint32_t)(w->postings.len / sizeof(struct word_posting));
 }
 
@@ -386,7 +430,21 @@ static void put_gathered(struct word_output *o, const struct word_writer *w, uin
         keys[i] = key_of(postings[at].times, 0, 0) | rows[postings[at].row];
         at = postings[at].before;
     }
-    put_entry(o, code, buf_part(&w->words, slot->word_at, slot->word_len), KEY_TIMES);
+    const size_t begin = put_entry(o, code, buf_part(&w->words, slot->word_at, slot->word_len),
+                                   KEY_TIMES);
+    if (begin == 0) {
+        return;
+    }
+    for (uint32_t at = slot->last_position; at != 0; at = postings[at].before) {
+        const uint32_t row = (uint32_t)(rows[postings[at].row] >> KEY_ROW);
+        (void)buf_append(&o->bytes, &(uint32_t){ row << 16 | postings[at].times }, sizeof(row));
+    }
+    uint32_t *list = (void *)(o->bytes.data + begin); /* The chain has begun with the last one. */
+    for (uint32_t i = 0, end = count_positions(o, begin); i + 1 < end; i++, end--) {
+        const uint32_t position = list[i];
+        list[i] = list[end - 1];
+        list[end - 1] = position;
+    }
 }
 
 enum shoal_err word_writer_finish(const struct word_writer *w, uint32_t field, uint64_t block,
@@ -394,7 +452,7 @@ enum shoal_err word_writer_finish(const struct word_writer *w, uint32_t field, u
 {
     struct word_output o;
     struct buf codes;
-    output_init(&o, field, block);
+    output_init(&o, field, block, w->has_positions);
     buf_init(&codes, UINT32_MAX);
     (void)buf_append_slice(&o.keys, buf_slice(&w->rows));
     put_slots(&o);
@@ -416,7 +474,8 @@ enum shoal_err word_writer_finish(const struct word_writer *w, uint32_t field, u
 struct word_cursor {
     const struct word_segment *segment;
     const uint64_t *living;
-    struct word_entry entry; /* Its code is UINT64_MAX behind the last one. */
+    struct word_entry entry;         /* Its code is UINT64_MAX behind the last one. */
+    struct word_positions positions; /* of the entry before it */
 };
 
 static void move_to(struct word_cursor *c, size_t at)
@@ -449,6 +508,33 @@ static void take_group(struct buf *keys, const struct word_cursor *c, const stru
     keys->len -= (g->rows.len - len) * sizeof(*room);
 }
 
+/* Takes a run at a time from the cursor with the least position, so it needs no memory to sort. */
+static void merge_positions(struct word_output *o, struct word_cursor *cursors, size_t len)
+{
+    for (;;) {
+        struct word_cursor *least = NULL;
+        uint32_t bound = UINT32_MAX; /* the least position of the other cursors */
+        for (struct word_cursor *c = cursors; c < cursors + len; c++) {
+            if (c->positions.len > 0 &&
+                (least == NULL || *c->positions.at < *least->positions.at)) {
+                bound = least == NULL ? bound : *least->positions.at;
+                least = c;
+            } else if (c->positions.len > 0 && *c->positions.at < bound) {
+                bound = *c->positions.at;
+            }
+        }
+        if (least == NULL) {
+            return;
+        }
+        for (struct word_positions *p = &least->positions; p->len > 0 && *p->at <= bound;
+             p->at++, p->len--) {
+            if (rows_bit(least->living, *p->at >> 16)) {
+                (void)buf_append(&o->bytes, p->at, sizeof(*p->at));
+            }
+        }
+    }
+}
+
 /* Merges the entries with the least code. Returns false when none is left. */
 static bool merge_word(struct word_output *o, struct word_cursor *cursors, size_t len,
                        unsigned shift)
@@ -460,6 +546,7 @@ static bool merge_word(struct word_output *o, struct word_cursor *cursors, size_
     }
     for (struct word_cursor *c = cursors; code != UINT64_MAX && c < cursors + len; c++) {
         const size_t before = o->keys.len;
+        c->positions.len = 0;
         if (c->entry.code != code) {
             continue;
         }
@@ -471,9 +558,14 @@ static bool merge_word(struct word_output *o, struct word_cursor *cursors, size_
         } else if (o->keys.len > before && !slice_equal(word, c->entry.word)) {
             word.len = 0;
         }
+        c->positions = word_entry_finish(c->segment, &c->entry);
         move_to(c, c->entry.rows_at);
     }
-    put_entry(o, code, word, shift);
+    const size_t begin = put_entry(o, code, word, shift);
+    if (begin != 0) {
+        merge_positions(o, cursors, len);
+        (void)count_positions(o, begin);
+    }
     return code != UINT64_MAX;
 }
 
@@ -483,7 +575,7 @@ enum shoal_err word_writer_merge(const struct word_part *parts, size_t len,
     assert(len > 0 && len <= WORD_MERGE_MAX);
     struct word_cursor cursors[WORD_MERGE_MAX];
     struct word_output o;
-    output_init(&o, parts->field, parts->block);
+    output_init(&o, parts->field, parts->block, true);
     for (size_t i = 0; i < len; i++) {
         const struct word_segment *s = parts[i].segment;
         struct word_cursor *c = &cursors[i];
@@ -491,6 +583,7 @@ enum shoal_err word_writer_merge(const struct word_part *parts, size_t len,
             *c = c[-1];
         }
         *c = (struct word_cursor){ .segment = s, .living = word_part_rows(&parts[i]).data };
+        o.head.version = word_segment_has_positions(s) ? o.head.version : WORD_VERSION;
         move_to(c, s->directory[0].begin);
         for (uint32_t slot = 0; slot < s->head.slots; slot++) {
             if (rows_bit(c->living, s->rows[slot])) {

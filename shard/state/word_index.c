@@ -3,8 +3,10 @@
 #include "base/bytes.h"
 #include "base/log.h"
 #include "base/order.h"
+#include "base/scope.h"
 #include "base/work.h"
 #include "shard/field/text_words.h"
+#include "shard/segment/word_phrase.h"
 #include "shard/state/field_keys.h"
 
 #include <inttypes.h>
@@ -26,8 +28,9 @@ static enum shoal_err no_memory(struct errbuf *why)
 
 struct word_reading {
     const struct word_index *x;
-    const struct word_query *only; /* NULL: all words are kept */
-    size_t bytes_max;              /* 0: all rows are read */
+    const struct word_query *only;   /* NULL: all words are kept */
+    size_t bytes_max;                /* 0: all rows are read */
+    const struct word_segment *like; /* whose version is made; NULL: the one that the index needs */
     struct errbuf *why;
     const struct field *field;
     struct word_writer writer;
@@ -52,12 +55,21 @@ static bool repeat_word(void *arg, struct slice word, uint32_t context)
     return r->only == NULL && word_writer_repeat(&r->writer, word, context);
 }
 
+/* Positions come from cutting the text as the test of a phrase does (filter_words.c). */
 static enum shoal_err add_text(void *arg, enum posting_kind kind, struct slice text, uint64_t code)
 {
     struct word_reading *r = arg;
     (void)code;
-    return kind == POSTING_TEXT ? text_words_cut(&r->field->text, text, repeat_word, add_token, r)
-                                : SHOAL_OK;
+    if (kind != POSTING_TEXT) {
+        return SHOAL_OK;
+    }
+    TRY(text_words_cut(&r->field->text, text, false, repeat_word, add_token, r));
+    if (r->writer.has_positions) {
+        word_writer_set_pass(&r->writer, true);
+        TRY(text_words_cut(&r->field->text, text, true, repeat_word, add_token, r));
+        word_writer_set_pass(&r->writer, false);
+    }
+    return SHOAL_OK;
 }
 
 static enum shoal_err add_payload(struct word_reading *r, uint64_t row)
@@ -93,7 +105,7 @@ static void read_row(void *arg, uint64_t row)
     }
 }
 
-/* Indexes rows of a field. The caller sets the first four members of `r`. */
+/* Indexes rows of a field. The caller sets the first five members of `r`. */
 static enum shoal_err read_rows(struct word_reading r, uint32_t field,
                                 const struct rows_block *rows, struct word_segment **out)
 {
@@ -102,6 +114,8 @@ static enum shoal_err read_rows(struct word_reading r, uint32_t field,
     r.field = fields_numbered(r.x->fields, field);
     assert(r.field != NULL && rows->len > 0);
     word_writer_init(&r.writer);
+    r.writer.has_positions = r.like != NULL ? word_segment_has_positions(r.like)
+                                            : r.only == NULL && r.field->phrases;
     rows_each_between(&(struct rows){ rows, 1, false }, first, first + ROWS_BLOCK, read_row, &r);
     if (r.rc == SHOAL_OK) {
         r.rc = word_writer_finish(&r.writer, field, rows->number, out, r.why);
@@ -174,6 +188,7 @@ struct word_loading {
     struct word_parts *parts;
     const struct word_files *files;
     uint32_t field;
+    bool needs_positions;
     struct rows_union listed;
     size_t missing; /* files that could not be opened */
     struct errbuf why;
@@ -186,7 +201,9 @@ static bool add_part(const struct word_loading *l, uint64_t file, struct word_se
                                     .block = rows->number,
                                     .file = file,
                                     .segment = segment,
-                                    .rows = bits_new(ROWS_BLOCK, false) };
+                                    .rows = bits_new(ROWS_BLOCK, false),
+                                    .is_outdated = segment != NULL && l->needs_positions &&
+                                                   !word_segment_has_positions(segment) };
     if (part.rows == NULL) {
         return false;
     }
@@ -257,6 +274,7 @@ enum shoal_err word_index_load(const struct word_index *x, const struct word_fil
     arena_init(&arena, SIZE_MAX);
     for (size_t i = 0; i < x->fields->len && rc == SHOAL_OK; i++) {
         l.field = x->fields->items[i].number;
+        l.needs_positions = x->fields->items[i].phrases;
         if (x->fields->items[i].type == FIELD_TEXT) {
             rc = load_field(&l, &p, has_old_postings, why);
         }
@@ -344,6 +362,33 @@ enum shoal_err word_index_rows(const struct postings *p, uint32_t field, struct 
     const enum shoal_err rc = rows_with(p, field, word, false, sure, is_exact, why);
     *maybe = *sure;
     return rc != SHOAL_OK || *is_exact ? rc : rows_with(p, field, word, true, maybe, is_exact, why);
+}
+
+enum shoal_err word_index_phrase(const struct postings *p, uint32_t field,
+                                 const struct slice *words, size_t len, struct rows *sure,
+                                 struct rows *open, struct errbuf *why)
+{
+    struct rows_union found = { .arena = p->arena };
+    struct rows_union left = { .arena = p->arena };
+    const struct word_phrase phrase = { words, len,
+                                        arena_array(p->arena, len, sizeof(*phrase.lists)) };
+    const size_t end = word_parts_find(p->words, field + 1, 0);
+    for (size_t i = word_parts_find(p->words, field, 0); i < end; i++) {
+        const struct word_part *part = &p->words->items[i];
+        const struct rows_block all = word_part_rows(part);
+        uint64_t *found_bits = rows_union_words(&found, part->block);
+        uint64_t *left_bits = rows_union_words(&left, part->block);
+        if (phrase.lists == NULL || found_bits == NULL || left_bits == NULL) {
+            return no_memory(why);
+        }
+        if (!word_phrase_find(&phrase, part, found_bits, left_bits)) {
+            add_group(left_bits, &all, all.data);
+        }
+        (void)work_spend(FIND_STEPS * len + ROWS_WORDS);
+    }
+    return rows_union_finish(&found, sure) == SHOAL_OK && rows_union_finish(&left, open) == SHOAL_OK
+               ? work_status(why)
+               : no_memory(why);
 }
 
 /* --- ranking ---------------------------------------------------------------------------------- */
@@ -484,7 +529,8 @@ static enum shoal_err verify_segment(const struct word_index *x, const struct wo
     if (rc != SHOAL_OK) {
         return rc;
     }
-    rc = read_rows((struct word_reading){ .x = x, .why = why }, part->field, &rows, &wanted);
+    rc = read_rows((struct word_reading){ .x = x, .like = stored, .why = why }, part->field, &rows,
+                   &wanted);
     if (wanted != NULL && !slice_equal(slice_make(stored->bytes, stored->head.bytes),
                                        slice_make(wanted->bytes, wanted->head.bytes))) {
         *is_intact = false;

@@ -52,6 +52,13 @@ SHOAL_MUST_CHECK enum shoal_err word_index_rows(const struct postings *p, uint32
                                                 struct rows *maybe, bool *is_exact,
                                                 struct errbuf *why);
 
+/* The rows that have these words, one at least, in a row, and the rows that positions do not
+ * decide. Both live in the postings' arena. */
+SHOAL_MUST_CHECK enum shoal_err word_index_phrase(const struct postings *p, uint32_t field,
+                                                  const struct slice *words, size_t len,
+                                                  struct rows *sure, struct rows *open,
+                                                  struct errbuf *why);
+
 /* Some words in the allowed rows of a part. */
 struct word_match {
     struct word_segment *segment;

@@ -1,9 +1,11 @@
 /* Word segments from anywhere. If the first byte is even the rest is a segment, and otherwise
- * patches of a good one (patch.h). It is taken as one in memory, which has no checksums, so the
- * checks of its structure alone must keep reading within its bytes.
+ * patches of a good one (patch.h), with positions if its next bit is set. It is taken as one in
+ * memory, which has no checksums, so the checks of its structure alone must keep reading within its
+ * bytes.
  *
  * What passes them can be merged, and the result passes them and merges into itself. */
 #include "base/mem.h"
+#include "shard/segment/word_phrase.h"
 #include "shard/segment/word_writer.h"
 #include "tests/fuzz/patch.h"
 
@@ -26,21 +28,44 @@ static struct slice word_of(uint32_t word)
     return slice_make("abcdefghijkl", word + 1);
 }
 
-static struct word_segment *good_segment(void)
+static void add_words(struct word_writer *w, uint32_t row)
+{
+    for (uint32_t i = 0; i < (row < 40 ? 1 + row % 7 : 1); i++) {
+        const struct slice word = word_of(i * row % WORDS);
+        require(word_writer_add(w, word_code(word), word));
+    }
+}
+
+static struct word_segment *good_segment(bool has_positions)
 {
     struct word_writer w;
     struct word_segment *s = NULL;
     word_writer_init(&w);
+    w.has_positions = has_positions;
     for (uint32_t row = 0; row < ROWS; row++) {
-        for (uint32_t i = 0; i < (row < 40 ? 1 + row % 7 : 1); i++) {
-            const struct slice word = word_of(i * row % WORDS);
-            require(word_writer_add(&w, word_code(word), word));
+        add_words(&w, row);
+        if (has_positions) {
+            word_writer_set_pass(&w, true);
+            add_words(&w, row);
+            word_writer_set_pass(&w, false);
         }
         word_writer_end_row(&w, (uint16_t)row);
     }
     require(word_writer_finish(&w, 1, 0, &s, NULL) == SHOAL_OK);
     word_writer_release(&w);
     return s;
+}
+
+static void find_phrases(const struct word_part *part)
+{
+    uint64_t sure[ROWS_WORDS] = { 0 };
+    uint64_t open[ROWS_WORDS] = { 0 };
+    for (uint32_t word = 0; word < WORDS; word++) {
+        const struct slice words[] = { word_of(0), word_of(word), word_of(2 * word % WORDS) };
+        struct word_positions lists[3];
+        require(word_phrase_find(&(struct word_phrase){ words, 3, lists }, part, sure, open) ==
+                word_segment_has_positions(part->segment));
+    }
 }
 
 static struct word_segment *merged(struct word_segment *s)
@@ -51,6 +76,7 @@ static struct word_segment *merged(struct word_segment *s)
     for (uint32_t slot = 0; slot < s->head.slots; slot++) {
         bits_set(part.rows, s->rows[slot]);
     }
+    find_phrases(&part);
     require(word_writer_merge(&part, 1, &out, NULL) == SHOAL_OK && word_segment_check(out));
     bits_unref(part.rows);
     return out;
@@ -83,7 +109,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
     if (len < 2) {
         return 0;
     }
-    struct word_segment *good = data[0] % 2 != 0 ? good_segment() : NULL;
+    struct word_segment *good = data[0] % 2 != 0 ? good_segment(data[0] % 4 == 3) : NULL;
     struct word_segment *s = NULL;
     const size_t size = good != NULL ? good->head.bytes : len - 1;
     char *bytes = mem_alloc(size);

@@ -4,6 +4,7 @@
 
 #include "base/log.h"
 #include "shard/field/text_words.h"
+#include "shard/segment/word_phrase.h"
 #include "shard/segment/word_plan.h"
 
 #include <fcntl.h>
@@ -11,6 +12,9 @@
 #include <unistd.h>
 
 #define WORDS 40U
+
+/* The tests run for both versions. */
+static bool has_positions;
 
 /* The rows first, first + step, ... below `end`. */
 struct some_rows {
@@ -29,17 +33,28 @@ static uint32_t times_of(uint32_t row, uint32_t word)
     return row % (word + 1) == 0 ? 1 + row / 7 % 3 : 0;
 }
 
+static void add_words(struct word_writer *w, uint32_t row)
+{
+    char text[16];
+    for (uint32_t word = 0; word < WORDS; word++) {
+        for (uint32_t i = 0; i < times_of(row, word); i++) {
+            const uint64_t code = code_of(word, text);
+            (void)word_writer_add(w, code, slice_from_str(text));
+        }
+    }
+}
+
 static enum shoal_err try_index(struct some_rows rows, struct word_segment **out)
 {
     struct word_writer w;
-    char text[16];
     word_writer_init(&w);
+    w.has_positions = has_positions;
     for (uint32_t row = rows.first; row < rows.end; row += rows.step) {
-        for (uint32_t word = 0; word < WORDS; word++) {
-            for (uint32_t i = 0; i < times_of(row, word); i++) {
-                const uint64_t code = code_of(word, text);
-                (void)word_writer_add(&w, code, slice_from_str(text));
-            }
+        add_words(&w, row);
+        if (has_positions) {
+            word_writer_set_pass(&w, true);
+            add_words(&w, row);
+            word_writer_set_pass(&w, false);
         }
         word_writer_end_row(&w, (uint16_t)row);
     }
@@ -80,6 +95,21 @@ static void expect_merge(struct word_parts *parts, struct word_segment *wanted)
     *parts = (struct word_parts){ .len = 0 };
 }
 
+static void expect_positions(struct word_positions p, struct some_rows rows, uint32_t word)
+{
+    size_t len = 0;
+    for (uint32_t row = rows.first; has_positions && row < rows.end; row += rows.step) {
+        uint32_t position = 2;
+        for (uint32_t before = 0; times_of(row, word) > 0 && before < word; before++) {
+            position += times_of(row, before);
+        }
+        for (uint32_t i = 0; i < times_of(row, word); i++, len++) {
+            assert_true(len < p.len && p.at[len] == (row << 16 | (position + i)));
+        }
+    }
+    assert_int_equal(p.len, len);
+}
+
 /* Returns false if the segment says that it is damaged. */
 static bool expect_words(struct word_segment *s, struct some_rows rows)
 {
@@ -106,6 +136,9 @@ static bool expect_words(struct word_segment *s, struct some_rows rows)
             postings -= g.rows.len;
         }
         assert_int_equal(postings, 0);
+        if (e.base != NULL) {
+            expect_positions(word_entry_finish(s, &e), rows, word);
+        }
     }
     return true;
 }
@@ -138,6 +171,45 @@ static void test_merging_gives_the_bytes_of_indexing_anew(void **state)
     expect_merge(&parts, index_rows(early));
     add_part(&parts, index_rows(early), (struct some_rows){ 1, 6000, 7000 }); /* Words go, too. */
     expect_merge(&parts, index_rows((struct some_rows){ 1, 6000, 7000 }));
+}
+
+static void test_a_merge_with_an_older_segment_has_no_positions(void **state)
+{
+    const struct some_rows early = { 0, 1, 70 };
+    const struct some_rows late = { 70, 1, 90 };
+    struct word_parts parts = { .len = 0 };
+    (void)state;
+    has_positions = true;
+    add_part(&parts, index_rows(early), early);
+    has_positions = false;
+    add_part(&parts, index_rows(late), late);
+    expect_merge(&parts, index_rows((struct some_rows){ 0, 1, 90 }));
+}
+
+/* The first and the last row of a block have the least and the greatest positions. */
+static void test_a_phrase_is_found_at_both_ends_of_a_block(void **state)
+{
+    const struct some_rows rows = { 0, 65535, ROWS_BLOCK };
+    const struct slice words[] = { SLICE_LIT("w0"), SLICE_LIT("w0"), SLICE_LIT("w0"),
+                                   SLICE_LIT("w1") };
+    struct word_positions lists[4];
+    struct word_parts parts = { .len = 0 };
+    uint64_t sure[ROWS_WORDS] = { 0 };
+    uint64_t open[ROWS_WORDS] = { 0 };
+    (void)state;
+    has_positions = true;
+    add_part(&parts, index_rows(rows), rows);
+    assert_true(
+        word_phrase_find(&(struct word_phrase){ words, 4, lists }, parts.items, sure, open));
+    assert_int_equal(rows_block_dense(0, sure).len, 0);
+    assert_true(
+        word_phrase_find(&(struct word_phrase){ words + 2, 2, lists }, parts.items, sure, open));
+    assert_true(rows_bit(sure, 0) && !rows_bit(sure, 65535));
+    assert_true(
+        word_phrase_find(&(struct word_phrase){ words, 3, lists }, parts.items, sure, open));
+    assert_true(rows_bit(sure, 65535));
+    assert_int_equal(rows_block_dense(0, open).len, 0);
+    word_parts_release(&parts);
 }
 
 static struct word_segment *index_word(const char *word, uint16_t row, size_t times)
@@ -210,11 +282,18 @@ static struct word_segment *index_texts(const struct text_rules *rules, text_wor
     struct word_writer w;
     struct word_segment *s = NULL;
     word_writer_init(&w);
+    w.has_positions = has_positions;
     for (uint16_t row = 0; row < 900; row++) {
         char text[256];
         (void)snprintf(text, sizeof(text), "%s newWord%u", texts[row / 2 % 3], row);
-        assert_int_equal(text_words_cut(rules, slice_from_str(text), skips, add_token, &w),
+        assert_int_equal(text_words_cut(rules, slice_from_str(text), false, skips, add_token, &w),
                          SHOAL_OK);
+        if (has_positions) {
+            word_writer_set_pass(&w, true);
+            assert_int_equal(
+                text_words_cut(rules, slice_from_str(text), true, skips, add_token, &w), SHOAL_OK);
+            word_writer_set_pass(&w, false);
+        }
         word_writer_end_row(&w, row);
     }
     assert_int_equal(word_writer_finish(&w, 1, 0, &s, NULL), SHOAL_OK);
@@ -338,19 +417,38 @@ static void test_a_new_segment_takes_only_rows_that_its_sources_still_have(void 
     word_parts_release(&planned);
 }
 
+static int with_positions(void **state)
+{
+    (void)state;
+    has_positions = true;
+    return 0;
+}
+
+static int without_positions(void **state)
+{
+    (void)state;
+    has_positions = false;
+    return 0;
+}
+
+#define BOTH(test) \
+    cmocka_unit_test_setup(test, without_positions), cmocka_unit_test_setup(test, with_positions)
+
 int main(void)
 {
     test_heap_install();
     log_set_level(LOG_LEVEL_ERROR); /* Each damaged byte would give a warning. */
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_segment_has_the_words_of_its_rows),
-        cmocka_unit_test(test_merging_gives_the_bytes_of_indexing_anew),
+        BOTH(test_a_segment_has_the_words_of_its_rows),
+        BOTH(test_merging_gives_the_bytes_of_indexing_anew),
+        cmocka_unit_test(test_a_merge_with_an_older_segment_has_no_positions),
+        cmocka_unit_test(test_a_phrase_is_found_at_both_ends_of_a_block),
         cmocka_unit_test(test_two_words_with_one_code_lose_their_spelling),
         cmocka_unit_test(test_a_word_counts_no_further_than_its_place_allows),
-        cmocka_unit_test(test_repeating_a_word_gives_the_bytes_of_cutting_it_again),
+        BOTH(test_repeating_a_word_gives_the_bytes_of_cutting_it_again),
         cmocka_unit_test(test_codes_never_change),
-        cmocka_unit_test(test_no_damaged_byte_of_a_file_gives_a_wrong_answer),
-        cmocka_unit_test(test_each_failed_allocation_is_told),
+        BOTH(test_no_damaged_byte_of_a_file_gives_a_wrong_answer),
+        BOTH(test_each_failed_allocation_is_told),
         cmocka_unit_test(test_a_new_segment_takes_only_rows_that_its_sources_still_have),
     };
     return cmocka_run_group_tests_name("shard/word_segment", tests, NULL, NULL);
