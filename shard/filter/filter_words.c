@@ -5,6 +5,7 @@
  * matches nothing. Without a text index words are runs of letters and digits in any case, as in
  * Qdrant since 1.20. A text that contains the bytes asked for also matches, even within a word, as
  * in earlier versions. */
+#include "base/scope.h"
 #include "base/work.h"
 #include "shard/filter/filter_parser.h"
 #include "shard/filter/filter_verdict.h"
@@ -288,16 +289,12 @@ static bool words_hold(const void *test, const void *bound, struct json_value v)
 
 /* --- indexes ---------------------------------------------------------------------------------- */
 
-/* All tokens, or one of them; those of one text, where a payload has several. */
-static enum shoal_err look_up_words(const struct test_lookup *l, const void *test,
-                                    struct verdict *out, struct errbuf *why)
+/* All tokens, or one of them, anywhere in the texts of a payload. */
+static enum shoal_err look_up_tokens(const struct test_lookup *l, bool any, struct verdict *out,
+                                     struct errbuf *why)
 {
-    const bool any = ((const struct wanted_words *)test)->how == ANY_WORD;
     const struct tokens *tokens = l->bound;
     struct arena *arena = l->postings->arena;
-    if (l->field->type != FIELD_TEXT || tokens == NULL || l->postings->words == NULL) {
-        return SHOAL_OK;
-    }
     *out = any || tokens->len == 0 ? verdict_none() : verdict_exact(rows_all());
     for (size_t i = 0; i < tokens->len; i++) {
         struct verdict one;
@@ -311,20 +308,52 @@ static enum shoal_err look_up_words(const struct test_lookup *l, const void *tes
             return verdict__no_memory(why);
         }
     }
+    return SHOAL_OK;
+}
+
+/* Rows that positions do not decide are left to their payloads, if they have all tokens. */
+static enum shoal_err look_up_in_row(const struct test_lookup *l, struct verdict *out,
+                                     struct errbuf *why)
+{
+    const struct tokens *tokens = l->bound;
+    struct arena *arena = l->postings->arena;
+    struct rows sure = rows_none();
+    struct rows open = rows_all();
+    if (l->field->phrases) {
+        TRY(word_index_phrase(l->postings, l->field->number, tokens->list, tokens->len, &sure,
+                              &open, why));
+    }
+    if (rows_count(&open) == 0) {
+        *out = verdict_exact(sure);
+        return SHOAL_OK;
+    }
+    TRY(look_up_tokens(l, false, out, why));
+    TRY(verdict__checked(rows_and(arena, &out->maybe, &open, &open), why));
+    *out = (struct verdict){ .sure = sure };
+    return verdict__checked(rows_or(arena, &sure, &open, &out->maybe), why);
+}
+
+/* The tokens must be those of one text, where a payload has several. */
+static enum shoal_err look_up_words(const struct test_lookup *l, const void *test,
+                                    struct verdict *out, struct errbuf *why)
+{
+    const bool any = ((const struct wanted_words *)test)->how == ANY_WORD;
+    const struct tokens *tokens = l->bound;
+    struct arena *arena = l->postings->arena;
+    if (l->field->type != FIELD_TEXT || tokens == NULL || l->postings->words == NULL) {
+        return SHOAL_OK;
+    }
     /* A phrase wants whole words; an index of beginnings has those of longer ones, too. */
     const bool beginnings = tokens->in_row && tokens->rules->tokenizer == TEXT_PREFIX;
     if (any || tokens->len == 0 || (tokens->len == 1 && !beginnings)) {
-        return SHOAL_OK;
+        return look_up_tokens(l, any, out, why);
     }
     if (tokens->in_row) {
-        *out = (struct verdict){ .sure = rows_none(), .maybe = out->maybe };
-        return SHOAL_OK;
+        return look_up_in_row(l, out, why);
     }
     struct rows many;
-    enum shoal_err rc = postings_trait(l->postings, l->field->number, POSTING_MANY, &many, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
+    TRY(look_up_tokens(l, false, out, why));
+    TRY(postings_trait(l->postings, l->field->number, POSTING_MANY, &many, why));
     out->exact = out->exact && many.len == 0;
     return verdict__checked(rows_without(arena, &out->sure, &many, &out->sure), why);
 }

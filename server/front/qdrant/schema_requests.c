@@ -182,7 +182,7 @@ static const struct json_key field_params_keys[] = {
     { PARAMETER("min_token_len", &json_u32_type, "Words with fewer characters are dropped.") },
     { PARAMETER("max_token_len", &json_u32_type, "Words with more characters are dropped.") },
     { PARAMETER("phrase_matching", &json_bool_type,
-                "Strict mode counts `match.phrase` as indexed. Phrases are found either way.") },
+                "Stores positions for `match.phrase`, which otherwise reads payloads.") },
     { PARAMETER("stopwords", JSON_ANY_OF(&json_slice_type, &stopwords_type),
                 "Words to drop: those of a language, or lists.") },
     { PARAMETER("stemmer", &stemmer_type, "Reduces words to their stems.") },
