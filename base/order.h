@@ -1,4 +1,4 @@
-/* Order: comparisons for qsort and bsearch.
+/* Order: comparisons for qsort and bsearch, and binary search.
  *
  * Threads: pure functions. */
 #ifndef SHOAL_BASE_ORDER_H
@@ -13,5 +13,24 @@ static inline int order_u64(const void *a, const void *b)
     const uint64_t y = *(const uint64_t *)b;
     return (x > y) - (x < y);
 }
+
+/* Advances the index `at` to the first one for which `is_before` is false, or to `end`. `is_before`
+ * is an expression of `at` that is true up to some index, and false from there on:
+ *
+ *     size_t at = 0;
+ *     LOWER_BOUND(at, len, list[at].id < id); */
+#define LOWER_BOUND(at, end, is_before)                     \
+    do {                                                    \
+        __typeof__(at) low_ = (at);                         \
+        for (__typeof__(at) high_ = (end); low_ < high_;) { \
+            (at) = low_ + ((high_ - low_) / 2);             \
+            if (is_before) {                                \
+                low_ = (at) + 1;                            \
+            } else {                                        \
+                high_ = (at);                               \
+            }                                               \
+        }                                                   \
+        (at) = low_;                                        \
+    } while (0)
 
 #endif

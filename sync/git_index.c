@@ -1,6 +1,7 @@
 #include "sync/git_index.h"
 
 #include "base/digest.h"
+#include "base/order.h"
 #include "base/scan.h"
 #include "base/scope.h"
 #include "sync/regular_file.h"
@@ -225,14 +226,7 @@ void git_index_release(struct git_index *index)
 bool git_index_has(const struct git_index *index, struct slice path)
 {
     size_t first = 0;
-    for (size_t end = index->len; first < end;) {
-        const size_t middle = first + ((end - first) / 2);
-        if (slice_compare(index->paths[middle], path) < 0) {
-            first = middle + 1;
-        } else {
-            end = middle;
-        }
-    }
+    LOWER_BOUND(first, index->len, slice_compare(index->paths[first], path) < 0);
     struct slice found = first < index->len ? index->paths[first] : SLICE_LIT("");
     if (line_ends_with_any(path, "/") && found.len > path.len) {
         found.len = path.len;

@@ -1,5 +1,6 @@
 #include "text/document.h"
 
+#include "base/order.h"
 #include "base/scan.h"
 #include "text/sentence.h"
 
@@ -11,14 +12,7 @@
 uint32_t document_first_from(const struct document *d, size_t offset)
 {
     uint32_t first = 0;
-    for (uint32_t end = d->blocks_len; first < end;) {
-        const uint32_t middle = first + (end - first) / 2;
-        if (d->blocks[middle].begin < offset) {
-            first = middle + 1;
-        } else {
-            end = middle;
-        }
-    }
+    LOWER_BOUND(first, d->blocks_len, d->blocks[first].begin < offset);
     return first;
 }
 

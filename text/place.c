@@ -1,5 +1,6 @@
 #include "text/place.h"
 
+#include "base/order.h"
 #include "text/document.h"
 
 #include <stdlib.h>
@@ -12,14 +13,7 @@ static size_t mark_after(const struct document *document, size_t offset)
 {
     const struct place_mark *marks = document->places.marks;
     size_t after = 0;
-    for (size_t end = document->places.marks_len; after < end;) {
-        size_t middle = after + (end - after) / 2;
-        if (marks[middle].begin <= offset) {
-            after = middle + 1;
-        } else {
-            end = middle;
-        }
-    }
+    LOWER_BOUND(after, document->places.marks_len, marks[after].begin <= offset);
     return after;
 }
 

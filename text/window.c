@@ -1,5 +1,6 @@
 #include "text/window.h"
 
+#include "base/order.h"
 #include "base/scan.h"
 #include "base/utf8.h"
 #include "text/heading_path.h"
@@ -90,15 +91,7 @@ enum shoal_err window_move(struct window *w, size_t first, size_t end, struct ar
 uint64_t window_offset(const struct window *w, size_t at)
 {
     size_t low = 0;
-    for (size_t high = w->len; low < high;) {
-        const size_t middle = low + (high - low) / 2;
-        const struct fragment *f = &w->fragments[middle];
-        if (f->at + fragment_own_text(f).len < at) {
-            low = middle + 1;
-        } else {
-            high = middle;
-        }
-    }
+    LOWER_BOUND(low, w->len, w->fragments[low].at + fragment_own_text(&w->fragments[low]).len < at);
     const uint64_t least = low == 0 ? 0 : w->fragments[low - 1].end;
     if (low == w->len) {
         return least;
@@ -110,14 +103,7 @@ uint64_t window_offset(const struct window *w, size_t at)
 size_t window_at(const struct window *w, uint64_t offset)
 {
     size_t low = 0;
-    for (size_t high = w->document.text.len; low < high;) {
-        const size_t middle = low + (high - low) / 2;
-        if (window_offset(w, middle) < offset) {
-            low = middle + 1;
-        } else {
-            high = middle;
-        }
-    }
+    LOWER_BOUND(low, w->document.text.len, window_offset(w, low) < offset);
     return utf8_cut(w->document.text, low);
 }
 

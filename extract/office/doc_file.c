@@ -1,5 +1,6 @@
 #include "extract/office/doc_file.h"
 
+#include "base/order.h"
 #include "extract/letter.h"
 #include "extract/office/binary.h"
 
@@ -28,15 +29,7 @@ struct slice doc_file__table(const struct doc_file *f, enum doc_table table)
 size_t doc_file__find(struct slice list, size_t count, uint32_t position)
 {
     size_t low = 0;
-    size_t high = count;
-    while (low < high) {
-        const size_t middle = low + (high - low) / 2;
-        if (binary__u32(list, 4 * (middle + 1)) <= position) {
-            low = middle + 1;
-        } else {
-            high = middle;
-        }
-    }
+    LOWER_BOUND(low, count, binary__u32(list, 4 * (low + 1)) <= position);
     return binary__u32(list, 4 * low) <= position ? low : count;
 }
 

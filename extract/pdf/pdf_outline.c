@@ -1,6 +1,7 @@
 #include "extract/pdf/pdf_outline.h"
 
 #include "base/buf.h"
+#include "base/order.h"
 #include "base/scan.h"
 #include "base/scope.h"
 #include "extract/letter.h"
@@ -145,15 +146,7 @@ enum shoal_err pdf_outline__read(FPDF_DOCUMENT document, struct arena *arena,
 size_t pdf_outline__first(const struct pdf_outline *outline, uint32_t page)
 {
     size_t begin = 0;
-    size_t end = outline->len;
-    while (begin < end) {
-        size_t middle = begin + (end - begin) / 2;
-        if (outline->entries[middle].page < page) {
-            begin = middle + 1;
-        } else {
-            end = middle;
-        }
-    }
+    LOWER_BOUND(begin, outline->len, outline->entries[begin].page < page);
     return begin;
 }
 

@@ -1,5 +1,7 @@
 #include "extract/pdf/pdf_rule.h"
 
+#include "base/order.h"
+
 #include <stdlib.h>
 
 #define SAME_RULE_PT 1.3f
@@ -74,14 +76,7 @@ enum shoal_err pdf_rules__make(const struct pdf_drawing *drawing, unsigned turn,
 size_t pdf_rules__from(const struct pdf_rule_list *list, float at)
 {
     size_t low = 0;
-    for (size_t high = list->len; low < high;) {
-        const size_t middle = low + (high - low) / 2;
-        if (list->rules[middle].at < at) {
-            low = middle + 1;
-        } else {
-            high = middle;
-        }
-    }
+    LOWER_BOUND(low, list->len, list->rules[low].at < at);
     return low;
 }
 

@@ -1,6 +1,7 @@
 #include "index/sparse/sparse_lists.h"
 
 #include "base/mem.h"
+#include "base/order.h"
 #include "index/sparse/sparse_format.h"
 
 #include <inttypes.h>
@@ -69,15 +70,7 @@ enum shoal_err sparse_lists_open(struct sparse_lists *l, const struct sparse_row
 static uint32_t find_term(const struct sparse_lists *l, uint32_t term)
 {
     uint32_t low = 0;
-    uint32_t high = l->terms_len;
-    while (low < high) {
-        uint32_t middle = low + (high - low) / 2;
-        if (l->terms[middle] < term) {
-            low = middle + 1;
-        } else {
-            high = middle;
-        }
-    }
+    LOWER_BOUND(low, l->terms_len, l->terms[low] < term);
     return low < l->terms_len && l->terms[low] == term ? low : l->terms_len;
 }
 

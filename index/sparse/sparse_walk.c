@@ -16,6 +16,7 @@
  * below the k-th greatest sum are left out. Where there is none such, or the bar is so low that a
  * row untouched by any list would pass, bits tell which rows were touched. */
 #include "index/sparse/sparse_walk.h"
+#include "base/order.h"
 #include "index/filter.h"
 
 #include <assert.h>
@@ -128,14 +129,7 @@ static bool find_span(const struct window_walk *w, const struct sparse_list *lis
         low = window;
         high = window;
     }
-    while (low < high) {
-        uint32_t middle = low + (high - low) / 2;
-        if (list->blocks[middle].window < window) {
-            low = middle + 1;
-        } else {
-            high = middle;
-        }
-    }
+    LOWER_BOUND(low, high, list->blocks[low].window < window);
     return low < list->blocks_len && list->blocks[low].window == window &&
            sparse_list_span(list, low, out);
 }

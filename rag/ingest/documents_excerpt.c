@@ -1,5 +1,6 @@
 #include "rag/ingest/documents_excerpt.h"
 
+#include "base/order.h"
 #include "rag/ingest/documents_head.h"
 #include "server/documents/payload.h"
 #include "shard/filter/filter_term.h"
@@ -124,14 +125,7 @@ enum shoal_err documents_excerpt(const struct open_document *d, size_t first, si
 size_t excerpt_chunk_at(const struct excerpt *e, size_t offset)
 {
     size_t first = 0;
-    for (size_t last = e->len - (e->len > 0); first < last;) {
-        const size_t middle = first + (last - first) / 2;
-        if (excerpt_chunk_end(e, middle) <= offset) {
-            first = middle + 1;
-        } else {
-            last = middle;
-        }
-    }
+    LOWER_BOUND(first, e->len - (e->len > 0), excerpt_chunk_end(e, first) <= offset);
     return first;
 }
 

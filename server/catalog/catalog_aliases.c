@@ -3,6 +3,7 @@
 #include "base/array.h"
 #include "base/json/json_read.h"
 #include "base/mem.h"
+#include "base/order.h"
 #include "server/catalog/catalog_apply.h"
 #include "server/catalog/refusals.h"
 
@@ -14,15 +15,7 @@
 static size_t place(const struct catalog_map *m, struct slice alias)
 {
     size_t lo = 0;
-    size_t hi = m->aliases_len;
-    while (lo < hi) {
-        const size_t mid = lo + (hi - lo) / 2;
-        if (slice_compare(slice_from_str(m->aliases[mid].name), alias) < 0) {
-            lo = mid + 1;
-        } else {
-            hi = mid;
-        }
-    }
+    LOWER_BOUND(lo, m->aliases_len, slice_compare(slice_from_str(m->aliases[lo].name), alias) < 0);
     return lo;
 }
 

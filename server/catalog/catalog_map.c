@@ -6,6 +6,7 @@
 
 #include "base/array.h"
 #include "base/mem.h"
+#include "base/order.h"
 #include "server/catalog/catalog_aliases.h"
 #include "server/catalog/catalog_done.h"
 #include "server/catalog/catalog_fence.h"
@@ -96,15 +97,8 @@ void catalog_map_unref(struct catalog_map *m)
 size_t catalog_map_place(const struct catalog_map *m, struct slice name)
 {
     size_t lo = 0;
-    size_t hi = m->collections_len;
-    while (lo < hi) {
-        size_t mid = lo + (hi - lo) / 2;
-        if (slice_compare(name, slice_from_str(m->collections[mid]->name)) > 0) {
-            lo = mid + 1;
-        } else {
-            hi = mid;
-        }
-    }
+    LOWER_BOUND(lo, m->collections_len,
+                slice_compare(name, slice_from_str(m->collections[lo]->name)) > 0);
     return lo;
 }
 

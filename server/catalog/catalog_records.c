@@ -3,6 +3,7 @@
 #include "base/array.h"
 #include "base/hash.h"
 #include "base/mem.h"
+#include "base/order.h"
 #include "server/catalog/catalog_apply.h"
 
 #include <assert.h>
@@ -97,15 +98,7 @@ static int compare(struct slice kind, struct slice name, const struct catalog_re
 static size_t place(const struct catalog_map *m, struct slice kind, struct slice name)
 {
     size_t lo = 0;
-    size_t hi = m->records_len;
-    while (lo < hi) {
-        const size_t mid = lo + ((hi - lo) / 2);
-        if (compare(kind, name, m->records[mid]) > 0) {
-            lo = mid + 1;
-        } else {
-            hi = mid;
-        }
-    }
+    LOWER_BOUND(lo, m->records_len, compare(kind, name, m->records[lo]) > 0);
     return lo;
 }
 

@@ -3,6 +3,7 @@
 #include "base/array.h"
 #include "base/hash.h"
 #include "base/mem.h"
+#include "base/order.h"
 #include "server/catalog/catalog_apply.h"
 #include "server/catalog/tenant_record.h"
 
@@ -14,15 +15,7 @@
 static size_t place(const struct catalog_map *m, struct slice name)
 {
     size_t lo = 0;
-    size_t hi = m->tenants_len;
-    while (lo < hi) {
-        const size_t mid = lo + (hi - lo) / 2;
-        if (slice_compare(name, slice_from_str(m->tenants[mid]->name)) > 0) {
-            lo = mid + 1;
-        } else {
-            hi = mid;
-        }
-    }
+    LOWER_BOUND(lo, m->tenants_len, slice_compare(name, slice_from_str(m->tenants[lo]->name)) > 0);
     return lo;
 }
 

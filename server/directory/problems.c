@@ -4,6 +4,7 @@
 #include "base/json/json_literal.h"
 #include "base/json/json_members.h"
 #include "base/mem.h"
+#include "base/order.h"
 #include "base/utf8.h"
 #include "server/directory/directory_private.h"
 
@@ -122,14 +123,7 @@ static int compare(const void *left, const void *right)
 static bool find(struct problem_list list, const struct problem *p, size_t *at)
 {
     *at = 0;
-    for (size_t end = list.len; *at < end;) {
-        const size_t middle = *at + ((end - *at) / 2);
-        if (compare(&list.items[middle], p) < 0) {
-            *at = middle + 1;
-        } else {
-            end = middle;
-        }
-    }
+    LOWER_BOUND(*at, list.len, compare(&list.items[*at], p) < 0);
     return *at < list.len && compare(&list.items[*at], p) == 0;
 }
 

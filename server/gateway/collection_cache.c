@@ -3,6 +3,7 @@
 #include "base/array.h"
 #include "base/hash.h"
 #include "base/mem.h"
+#include "base/order.h"
 #include "query/channel_resort.h"
 #include "server/catalog/catalog_zones.h"
 #include "server/catalog/refusals.h"
@@ -243,15 +244,8 @@ static enum shoal_err make_collection(struct collection_cache *cache, const stru
 static size_t place_of(const struct collection_cache *cache, struct slice name)
 {
     size_t lo = 0;
-    size_t hi = cache->cached_len;
-    while (lo < hi) {
-        const size_t mid = lo + (hi - lo) / 2;
-        if (slice_compare(name, slice_from_str(cache->cached[mid]->name)) > 0) {
-            lo = mid + 1;
-        } else {
-            hi = mid;
-        }
-    }
+    LOWER_BOUND(lo, cache->cached_len,
+                slice_compare(name, slice_from_str(cache->cached[lo]->name)) > 0);
     return lo;
 }
 

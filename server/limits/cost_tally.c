@@ -5,6 +5,7 @@
 #include "base/job.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/order.h"
 #include "base/thread.h"
 #include "limit/money.h"
 #include "server/catalog/catalog_command.h"
@@ -76,14 +77,7 @@ static enum shoal_err add_entry(struct cost_tally *t, const struct catalog_ledge
     size_t len = 0;
     struct catalog_ledger_entry *list = waiting_list(t, &len);
     size_t at = 0;
-    for (size_t end = len; at < end;) {
-        const size_t mid = at + ((end - at) / 2);
-        if (list[mid].budget < entry->budget) {
-            at = mid + 1;
-        } else {
-            end = mid;
-        }
-    }
+    LOWER_BOUND(at, len, list[at].budget < entry->budget);
     if (at < len && list[at].budget == entry->budget) {
         list[at].taken = money_add(list[at].taken, 1, entry->taken);
         return SHOAL_OK;

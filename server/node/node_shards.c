@@ -2,6 +2,7 @@
 
 #include "base/array.h"
 #include "base/mem.h"
+#include "base/order.h"
 
 #include <assert.h>
 #include <string.h>
@@ -10,15 +11,7 @@
 static size_t place(const struct node_shards *s, uint64_t id)
 {
     size_t lo = 0;
-    size_t hi = s->len;
-    while (lo < hi) {
-        const size_t mid = lo + (hi - lo) / 2;
-        if (s->list[mid]->id < id) {
-            lo = mid + 1;
-        } else {
-            hi = mid;
-        }
-    }
+    LOWER_BOUND(lo, s->len, s->list[lo]->id < id);
     return lo;
 }
 

@@ -16,6 +16,7 @@
 #include "base/bytes.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/order.h"
 #include "shard/log/log_format.h"
 #include "shard/log/log_tables.h"
 #include "shard/store/store.h"
@@ -169,18 +170,11 @@ static void sort_entries(struct rescue *r)
 /* The first entry of the group at or after `index`; entries_len when there is none. */
 static size_t find_from(const struct rescue *r, uint64_t group, uint64_t index)
 {
-    size_t low = 0;
-    size_t high = r->entries_len;
-    while (low < high) {
-        const size_t middle = low + (high - low) / 2;
-        const struct found_entry *e = &r->entries[middle];
-        if (e->group < group || (e->group == group && e->index < index)) {
-            low = middle + 1;
-        } else {
-            high = middle;
-        }
-    }
-    return low;
+    const struct found_entry *e = r->entries;
+    size_t at = 0;
+    LOWER_BOUND(at, r->entries_len,
+                e[at].group < group || (e[at].group == group && e[at].index < index));
+    return at;
 }
 
 static struct found_entry *find_entry(const struct rescue *r, uint64_t group, uint64_t index)

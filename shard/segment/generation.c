@@ -2,6 +2,7 @@
 
 #include "base/array.h"
 #include "base/mem.h"
+#include "base/order.h"
 #include "shard/field/schema_change.h"
 
 #include <assert.h>
@@ -121,15 +122,7 @@ uint64_t generation_growing_rows(const struct generation *g)
 static bool find_segment(const struct generation *g, uint64_t row, size_t *out)
 {
     size_t lo = 0;
-    size_t hi = g->segments_len;
-    while (lo < hi) {
-        size_t mid = lo + (hi - lo) / 2;
-        if (segment_info(g->segments[mid].segment)->row_end <= row) {
-            lo = mid + 1;
-        } else {
-            hi = mid;
-        }
-    }
+    LOWER_BOUND(lo, g->segments_len, segment_info(g->segments[lo].segment)->row_end <= row);
     *out = lo;
     return lo < g->segments_len && segment_info(g->segments[lo].segment)->row_begin <= row;
 }

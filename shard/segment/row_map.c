@@ -1,6 +1,7 @@
 #include "shard/segment/row_map.h"
 
 #include "base/mem.h"
+#include "base/order.h"
 
 #include <string.h>
 
@@ -34,14 +35,7 @@ struct row_map {
 /* The first of the ascending numbers begin..end-1 that is `number` or above. */
 static uint32_t place_of(const uint64_t *numbers, uint32_t begin, uint32_t end, uint64_t number)
 {
-    while (begin < end) {
-        const uint32_t middle = begin + (end - begin) / 2;
-        if (numbers[middle] < number) {
-            begin = middle + 1;
-        } else {
-            end = middle;
-        }
-    }
+    LOWER_BOUND(begin, end, numbers[begin] < number);
     return begin;
 }
 
@@ -122,15 +116,7 @@ void row_map_free(struct row_map *m)
 static const struct map_block *block_of(const struct row_map *m, uint64_t number)
 {
     size_t low = 0;
-    size_t high = m->len;
-    while (low < high) {
-        const size_t middle = low + (high - low) / 2;
-        if (m->blocks[middle].number < number >> ROWS_BLOCK_BITS) {
-            low = middle + 1;
-        } else {
-            high = middle;
-        }
-    }
+    LOWER_BOUND(low, m->len, m->blocks[low].number < number >> ROWS_BLOCK_BITS);
     return low < m->len && m->blocks[low].number == number >> ROWS_BLOCK_BITS ? &m->blocks[low]
                                                                               : NULL;
 }

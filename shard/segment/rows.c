@@ -1,6 +1,7 @@
 #include "shard/segment/rows.h"
 
 #include "base/array.h"
+#include "base/order.h"
 
 #include <assert.h>
 #include <string.h>
@@ -38,14 +39,7 @@ struct rows_block rows_block_dense(uint64_t number, const uint64_t *words)
 static uint32_t list_place(const uint16_t *list, uint32_t len, uint16_t low)
 {
     uint32_t begin = 0;
-    while (begin < len) {
-        const uint32_t middle = begin + (len - begin) / 2;
-        if (list[middle] < low) {
-            begin = middle + 1;
-        } else {
-            len = middle;
-        }
-    }
+    LOWER_BOUND(begin, len, list[begin] < low);
     return begin;
 }
 
@@ -267,15 +261,7 @@ enum shoal_err rows_not(struct arena *arena, const struct rows *a, struct rows *
 static size_t block_place(const struct rows *s, uint64_t number)
 {
     size_t begin = 0;
-    size_t end = s->len;
-    while (begin < end) {
-        const size_t middle = begin + (end - begin) / 2;
-        if (s->blocks[middle].number < number) {
-            begin = middle + 1;
-        } else {
-            end = middle;
-        }
-    }
+    LOWER_BOUND(begin, s->len, s->blocks[begin].number < number);
     return begin;
 }
 
@@ -487,15 +473,7 @@ uint64_t *rows_union_words(struct rows_union *u, uint64_t number)
         return u->blocks[u->last].words;
     }
     size_t begin = 0;
-    size_t end = u->len;
-    while (begin < end) {
-        const size_t middle = begin + (end - begin) / 2;
-        if (u->blocks[middle].number < number) {
-            begin = middle + 1;
-        } else {
-            end = middle;
-        }
-    }
+    LOWER_BOUND(begin, u->len, u->blocks[begin].number < number);
     u->last = begin;
     if (begin < u->len && u->blocks[begin].number == number) {
         return u->blocks[begin].words;

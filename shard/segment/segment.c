@@ -5,6 +5,7 @@
 #include "base/bytes.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/order.h"
 #include "shard/segment/row_map.h"
 #include "shard/segment/segment_file.h"
 
@@ -445,14 +446,7 @@ bool segment_find(const struct segment *s, uint64_t row, uint32_t *ordinal)
         lo = from < hi ? hi - (uint32_t)from : 0;
         hi = before < hi ? (uint32_t)before : hi;
     }
-    while (lo < hi) {
-        uint32_t mid = lo + (hi - lo) / 2;
-        if (rows[mid] < row) {
-            lo = mid + 1;
-        } else {
-            hi = mid;
-        }
-    }
+    LOWER_BOUND(lo, hi, rows[lo] < row);
     *ordinal = lo;
     return lo < s->m.rows && rows[lo] == row;
 }

@@ -3,6 +3,7 @@
 
 #include "base/bytes.h"
 #include "base/mem.h"
+#include "base/order.h"
 #include "base/scope.h"
 #include "index/scan.h"
 #include "index/spill.h"
@@ -61,14 +62,7 @@ static bool place_of(const struct tenant_graphs_build *b, uint32_t ordinal, size
     if (b->listed == NULL) {
         return true;
     }
-    while (low < high) {
-        const size_t middle = low + (high - low) / 2;
-        if (b->listed[middle] < ordinal) {
-            low = middle + 1;
-        } else {
-            high = middle;
-        }
-    }
+    LOWER_BOUND(low, high, b->listed[low] < ordinal);
     *out = low;
     return low < b->rows && b->listed[low] == ordinal;
 }

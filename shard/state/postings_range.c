@@ -1,6 +1,7 @@
 /* Reading the pairs whose codes are in a range. */
 #include "shard/state/postings.h"
 
+#include "base/order.h"
 #include "shard/state/postings_key.h"
 
 /* So many rows are sorted faster than a bitmap is cleared and searched for them. */
@@ -29,15 +30,7 @@ static enum shoal_err no_memory(struct errbuf *why)
 static size_t below(const struct posting_run *r, uint64_t code)
 {
     size_t begin = 0;
-    size_t end = r->len;
-    while (begin < end) {
-        const size_t middle = begin + (end - begin) / 2;
-        if (posting__code(r, middle) < code) {
-            begin = middle + 1;
-        } else {
-            end = middle;
-        }
-    }
+    LOWER_BOUND(begin, r->len, posting__code(r, begin) < code);
     return begin;
 }
 

@@ -1,5 +1,6 @@
 /* Each vertical rule, and each place where fewer lines have text than on both sides of it, may be a
  * border. The borders that the lines speak against are then taken away, one at a time. */
+#include "base/order.h"
 #include "extract/pdf/table/draft.h"
 
 #include <assert.h>
@@ -100,14 +101,7 @@ static enum shoal_err add_gaps(const struct table_draft *d, struct table_borders
 static size_t column_at(const struct table_borders *b, float x)
 {
     size_t low = 0;
-    for (size_t high = b->len; low < high;) {
-        const size_t middle = low + (high - low) / 2;
-        if (b->list[middle].x < x) {
-            low = middle + 1;
-        } else {
-            high = middle;
-        }
-    }
+    LOWER_BOUND(low, b->len, b->list[low].x < x);
     return low;
 }
 
