@@ -10,6 +10,7 @@
 
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/order.h"
 #include "base/pool_wait.h"
 #include "base/scope.h"
 
@@ -71,11 +72,6 @@ static uint64_t now_ns(void)
     return clock_mono_ns(clock_real());
 }
 
-static uint64_t earlier(uint64_t a, uint64_t b)
-{
-    return a < b ? a : b;
-}
-
 static uint64_t add_ms(uint64_t ns, uint64_t ms)
 {
     return ms < (NEVER - ns) / NS_PER_MS ? ns + (ms * NS_PER_MS) : NEVER;
@@ -83,7 +79,7 @@ static uint64_t add_ms(uint64_t ns, uint64_t ms)
 
 static bool wait_until(struct cond *cond, uint64_t until_ns)
 {
-    return cond_wait_until(cond, &runner.mutex, earlier(until_ns, add_ms(now_ns(), WAIT_MS_MAX)));
+    return cond_wait_until(cond, &runner.mutex, min_u64(until_ns, add_ms(now_ns(), WAIT_MS_MAX)));
 }
 
 /* --- the schedule; these need the mutex ------------------------------------------------------- */
@@ -100,7 +96,7 @@ static bool is_busy(const struct job *job)
 
 static void schedule(struct job *job, uint64_t due_ns)
 {
-    job->state.due_ns = earlier(job->state.due_ns, due_ns);
+    job->state.due_ns = min_u64(job->state.due_ns, due_ns);
     if (job->state.is_started && next_run_ns(job) < runner.planned_ns) {
         cond_signal(&runner.sooner);
     }
@@ -134,7 +130,7 @@ static uint64_t repeat_ns(const struct job *job)
     if (job->state.failures > 0 && job->retry_ms > 0) {
         uint64_t pause_ms = job->retry_ms;
         for (unsigned i = 1; i < job->state.failures && pause_ms < job->retry_ms_max; i++) {
-            pause_ms = earlier(2 * pause_ms, job->retry_ms_max);
+            pause_ms = min_u64(2 * pause_ms, job->retry_ms_max);
         }
         return add_ms(now_ns(), pause_ms);
     }
@@ -279,7 +275,7 @@ static uint64_t dispatch_due(void)
         /* Planning for the next period of a running job saves a wake-up at the end of its run. */
         const uint64_t period_ns = add_ms(job->state.begun_ns, job->every_ms);
         const bool is_expected = job->state.is_running && period_ns > now;
-        next_ns = earlier(next_ns, is_expected ? period_ns : next_run_ns(job));
+        next_ns = min_u64(next_ns, is_expected ? period_ns : next_run_ns(job));
     }
     return next_ns;
 }
@@ -495,7 +491,7 @@ static enum shoal_err run_parts(void *arg, struct errbuf *why)
 void job_each(const char *name, size_t len, void (*part)(void *arg, size_t i), void *arg)
 {
     struct job_parts parts = { .part = part, .arg = arg, .len = len };
-    const size_t wanted = len > 1 ? earlier(len, JOB_EACH_MAX) - 1 : 0;
+    const size_t wanted = len > 1 ? min_u64(len, JOB_EACH_MAX) - 1 : 0;
     struct job *helpers = wanted > 0 ? mem_calloc(wanted, sizeof(*helpers)) : NULL;
     size_t started = 0;
     for (; helpers != NULL && started < wanted; started++) {

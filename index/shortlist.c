@@ -1,5 +1,6 @@
 #include "index/shortlist.h"
 
+#include "base/order.h"
 #include "index/kernel/avx512.h"
 #include "index/kernel/clones.h"
 #include "index/key_rank.h"
@@ -47,13 +48,6 @@ CLONED static void keep_up_to(struct shortlist *s, float key)
     s->len = n;
 }
 
-static int compare_rows(const void *a, const void *b)
-{
-    uint32_t x = *(const uint32_t *)a;
-    uint32_t y = *(const uint32_t *)b;
-    return (x > y) - (x < y);
-}
-
 /* Leaves k, of which the worst are those of the least rows with `worst` for a key, which is that of
  * more rows than there is room for. */
 static void keep_of_equals(struct shortlist *s, float worst)
@@ -71,7 +65,7 @@ static void keep_of_equals(struct shortlist *s, float worst)
         }
     }
     assert(better < s->k && s->k <= s->len);
-    qsort(s->rows + better, s->len - better, sizeof(*s->rows), compare_rows);
+    qsort(s->rows + better, s->len - better, sizeof(*s->rows), order_u32);
     s->len = s->k;
 }
 

@@ -2,14 +2,10 @@
 
 #include "base/json/json_read.h"
 #include "base/mem.h"
+#include "base/order.h"
 #include "query/readers.h"
 
 #include <stdlib.h>
-
-static int compare_names(const void *a, const void *b)
-{
-    return slice_compare(*(const struct slice *)a, *(const struct slice *)b);
-}
 
 static enum shoal_err parse_readers(struct json_value list, struct json_reader *r,
                                     struct rule_readers *out)
@@ -31,7 +27,7 @@ static enum shoal_err parse_readers(struct json_value list, struct json_reader *
         }
         out->names[out->len++] = name;
     }
-    qsort(out->names, out->len, sizeof(*out->names), compare_names);
+    qsort(out->names, out->len, sizeof(*out->names), order_slice);
     return json_keep(r, list, &out->json);
 }
 
@@ -121,7 +117,7 @@ static bool admits(const struct rule_readers *readers, const struct access_calle
 {
     for (size_t i = 0; readers->len > 0 && i < who->names_len; i++) {
         if (bsearch(&who->names[i], readers->names, readers->len, sizeof(*readers->names),
-                    compare_names) != NULL) {
+                    order_slice) != NULL) {
             return true;
         }
     }

@@ -1,5 +1,6 @@
 #include "query/idf.h"
 
+#include "base/order.h"
 #include "index/sparse/sparse.h"
 #include "query/fanout.h"
 #include "query/query_read.h"
@@ -47,13 +48,6 @@ static enum shoal_err count_terms(const struct collection *c, const struct query
 
 /* --- the indices of all vectors --------------------------------------------------------------- */
 
-static int compare_terms(const void *a, const void *b)
-{
-    const uint32_t x = *(const uint32_t *)a;
-    const uint32_t y = *(const uint32_t *)b;
-    return (x > y) - (x < y);
-}
-
 static enum shoal_err gather_terms(const struct query_context *ctx, const float **vectors,
                                    const uint32_t *lens, size_t len, struct shard_count_terms *q,
                                    struct errbuf *why)
@@ -75,7 +69,7 @@ static enum shoal_err gather_terms(const struct query_context *ctx, const float 
         }
     }
     if (len > 1 && total > 0) { /* one vector's are in order, and none comes twice */
-        qsort(terms, total, sizeof(*terms), compare_terms);
+        qsort(terms, total, sizeof(*terms), order_u32);
         n = 0;
         for (size_t i = 0; i < total; i++) {
             if (n == 0 || terms[i] != terms[n - 1]) {

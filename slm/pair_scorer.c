@@ -3,6 +3,7 @@
 #include "slm/pair_scorer.h"
 
 #include "base/mem.h"
+#include "base/order.h"
 #include "base/pool.h"
 #include "base/pool_each.h"
 #include "slm/encoder/bert.h"
@@ -81,11 +82,6 @@ struct pair_scoring {
     enum shoal_err rcs[PAIR_SCORER_TEXTS_MAX];
 };
 
-static size_t smaller(size_t a, size_t b)
-{
-    return a < b ? a : b;
-}
-
 /* Returns whether a text had to be cut. */
 static bool fit(size_t room, struct token_run *a, struct token_run *b)
 {
@@ -94,7 +90,7 @@ static bool fit(size_t room, struct token_run *a, struct token_run *b)
     }
     struct token_run *shorter = a->len <= b->len ? a : b;
     struct token_run *longer = shorter == a ? b : a;
-    shorter->len = smaller(shorter->len, room / 2);
+    shorter->len = min_u64(shorter->len, room / 2);
     longer->len = room - shorter->len;
     return true;
 }

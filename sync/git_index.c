@@ -166,11 +166,6 @@ static enum shoal_err read_shared(const char *git_dir, struct slice link, size_t
     return r.is_damaged ? SHOAL_ECORRUPT : rc;
 }
 
-static int compare_paths(const void *a, const void *b)
-{
-    return slice_compare(*(const struct slice *)a, *(const struct slice *)b);
-}
-
 static enum shoal_err merge(const struct index_file files[2], struct git_index *out)
 {
     out->paths = arena_array(&out->arena, files[0].len + files[1].len, sizeof(*out->paths));
@@ -183,7 +178,7 @@ static enum shoal_err merge(const struct index_file files[2], struct git_index *
             out->len += f->paths[i].len > 0;
         }
     }
-    qsort(out->paths, out->len, sizeof(*out->paths), compare_paths);
+    qsort(out->paths, out->len, sizeof(*out->paths), order_slice);
     return SHOAL_OK;
 }
 

@@ -3,6 +3,7 @@
 #include "base/job.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/order.h"
 #include "models/workers/lent_parts.h"
 #include "slm/split/layer_part.h"
 #include "slm/split/layer_plan.h"
@@ -88,16 +89,11 @@ static bool exchange(struct remote_part *part, bool waits)
     return rc == SHOAL_OK;
 }
 
-static size_t least(size_t a, size_t b)
-{
-    return a < b ? a : b;
-}
-
 static bool send_bytes(void *arg, const void *data, size_t len)
 {
     struct remote_part *part = arg;
     for (size_t done = 0; done < len;) {
-        const size_t n = least(len - done, LAYER_PART_PIECE_MAX - part->out.len);
+        const size_t n = min_u64(len - done, LAYER_PART_PIECE_MAX - part->out.len);
         const bool is_kept = buf_append(&part->out, (const char *)data + done, n) == SHOAL_OK;
         done += n;
         if ((!is_kept || part->out.len == LAYER_PART_PIECE_MAX) && !exchange(part, false)) {
@@ -111,7 +107,7 @@ static bool receive_bytes(void *arg, void *data, size_t len)
 {
     struct remote_part *part = arg;
     for (size_t done = 0; done < len;) {
-        const size_t n = least(len - done, part->in.len - part->in_at);
+        const size_t n = min_u64(len - done, part->in.len - part->in_at);
         if (n > 0) {
             memcpy((char *)data + done, part->in.data + part->in_at, n);
             part->in_at += n;

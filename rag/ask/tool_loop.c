@@ -1,6 +1,7 @@
 #include "rag/ask/tool_loop.h"
 
 #include "base/err_cause.h"
+#include "base/order.h"
 #include "limit/budget.h"
 #include "models/routing/alias_plan.h"
 #include "models/routing/model_price.h"
@@ -35,16 +36,6 @@ static const struct effort_bounds {
 
 /* --- room ------------------------------------------------------------------------------------- */
 
-static uint64_t least(uint64_t a, uint64_t b)
-{
-    return a < b ? a : b;
-}
-
-static uint64_t most(uint64_t a, uint64_t b)
-{
-    return a > b ? a : b;
-}
-
 static uint64_t minus(uint64_t a, uint64_t b)
 {
     return a > b ? a - b : 0;
@@ -61,7 +52,7 @@ static uint64_t affordable_tokens(const struct answer_run *a)
                                SHOAL_OK &&
                            price.input > 0;
     catalog_map_unref(m);
-    return has_price ? least(tokens, money_add(0, money, MONEY_MILLION) / price.input) : tokens;
+    return has_price ? min_u64(tokens, money_add(0, money, MONEY_MILLION) / price.input) : tokens;
 }
 
 static uint64_t readable_tokens(const struct answer_run *a, uint64_t seconds)
@@ -85,9 +76,9 @@ static uint64_t allowed_tokens(const struct tool_loop *l, uint64_t share)
 {
     const struct answer_run *a = l->run;
     const uint64_t by_alias = a->plan->targets[a->plan->at].max_prompt_tokens;
-    const uint64_t whole = least(affordable_tokens(a) / share,
-                                 by_alias > 0 ? by_alias : UINT32_MAX);
-    return least(minus(whole, l->tokens), readable_tokens(a, time_left_ns(a) / NS_PER_S / 2));
+    const uint64_t whole = min_u64(affordable_tokens(a) / share,
+                                   by_alias > 0 ? by_alias : UINT32_MAX);
+    return min_u64(minus(whole, l->tokens), readable_tokens(a, time_left_ns(a) / NS_PER_S / 2));
 }
 
 /* Returns which bound allows no further call, or NULL. */
@@ -139,7 +130,7 @@ static void append_history(struct tool_loop *l, uint64_t room)
     uint64_t tokens = 0;
     for (size_t i = first; i-- > minus(r->history_len, HISTORY_MESSAGES_MAX);) {
         const struct chat_message *m = &r->history[i];
-        tokens += is_turn(m) ? MESSAGE_TOKENS + least(prompt_count_tokens(m->content), room / 2)
+        tokens += is_turn(m) ? MESSAGE_TOKENS + min_u64(prompt_count_tokens(m->content), room / 2)
                              : 0;
         first = tokens <= room && slice_is(m->role, "user") ? i : first;
     }
@@ -166,8 +157,9 @@ static enum shoal_err find_hits(const struct answer_run *a, size_t wanted, struc
                                       .tuning = a->request->tuning,
                                       .skips_parts = true };
     *hits = *a->draft.passages;
-    hits->len = least(
-        hits->len, least(wanted, most(a->draft.cited_len, most(a->request->limit, RERANKED_HITS))));
+    hits->len = min_u64(
+        hits->len,
+        min_u64(wanted, max_u64(a->draft.cited_len, max_u64(a->request->limit, RERANKED_HITS))));
     if (hits->len == wanted) {
         return SHOAL_OK;
     }
@@ -206,12 +198,12 @@ static enum shoal_err append_question(struct tool_loop *l, uint64_t room)
     struct answer_run *a = l->run;
     const struct ask_request *r = a->request;
     struct context_text *s = &l->sources.context;
-    const uint64_t portion = least(l->portion, room);
-    const size_t few = most(bounds_by_effort[r->effort].few_hits, a->draft.cited_len + 1);
+    const uint64_t portion = min_u64(l->portion, room);
+    const size_t few = max_u64(bounds_by_effort[r->effort].few_hits, a->draft.cited_len + 1);
     const size_t usual = l->writer == WRITER_SMALL   ? few
                          : l->writer == WRITER_LARGE ? CONTEXT_HITS_FIRST
-                                                     : most(r->limit, portion / HIT_TOKENS);
-    const size_t wanted = r->has_limit ? r->limit : least(usual, HITS_DEFAULT_MAX);
+                                                     : max_u64(r->limit, portion / HIT_TOKENS);
+    const size_t wanted = r->has_limit ? r->limit : min_u64(usual, HITS_DEFAULT_MAX);
     struct passages *hits = arena_alloc(a->ctx->arena, sizeof(*hits));
     enum shoal_err rc = hits == NULL ? SHOAL_ENOMEM : find_hits(a, wanted, hits, s->why);
     if (rc != SHOAL_OK) {
@@ -222,7 +214,7 @@ static enum shoal_err append_question(struct tool_loop *l, uint64_t room)
     s->tokens_max = r->has_limit ? room : portion;
     rc = sources_add_hits(
         &l->sources, hits->list, hits->len,
-        least(portion, wanted * (l->writer == WRITER_SMALL ? FEW_HIT_TOKENS : HIT_TOKENS_MAX)));
+        min_u64(portion, wanted * (l->writer == WRITER_SMALL ? FEW_HIT_TOKENS : HIT_TOKENS_MAX)));
     a->unread = r->has_limit ? s->left_out : 0;
     if (rc != SHOAL_OK || add_draft(l) != SHOAL_OK) {
         return rc != SHOAL_OK ? rc : SHOAL_ENOMEM;
@@ -272,14 +264,14 @@ enum shoal_err tool_loop_begin(struct tool_loop *l, struct errbuf *why)
     }
     l->writer = answer__class_of(&a->writer);
     const bool is_terse = l->writer == WRITER_SMALL && a->writer.provider[0] == '\0';
-    l->portion = most(PORTION_MIN,
-                      least(bounds->tokens[l->writer], readable_tokens(a, bounds->read_s)));
+    l->portion = max_u64(PORTION_MIN,
+                         min_u64(bounds->tokens[l->writer], readable_tokens(a, bounds->read_s)));
     const uint64_t usual = is_terse                      ? PROMPT_ANSWER_TOKENS_DEFAULT
                            : l->writer != WRITER_TRUSTED ? PROMPT_WRITER_TOKENS_DEFAULT
                                                          : ANSWER_TOKENS_DEFAULT;
     l->answer_tokens = (uint32_t)(r->max_tokens > 0
-                                      ? least(r->max_tokens, l->context / 2)
-                                      : least(least(usual, l->context / 4), r->tokens_allowed));
+                                      ? min_u64(r->max_tokens, l->context / 2)
+                                      : min_u64(min_u64(usual, l->context / 4), r->tokens_allowed));
     l->chat->messages = l->messages;
     l->chat->max_tokens = l->answer_tokens;
     l->chat->tenant = r->cache_key;
@@ -287,8 +279,8 @@ enum shoal_err tool_loop_begin(struct tool_loop *l, struct errbuf *why)
     if (rc != SHOAL_OK) {
         return rc;
     }
-    const uint64_t allowed = most(PORTION_MIN, allowed_tokens(l, 4));
-    append_history(l, least(least(l->portion, allowed), free_tokens(l) / 3));
+    const uint64_t allowed = max_u64(PORTION_MIN, allowed_tokens(l, 4));
+    append_history(l, min_u64(min_u64(l->portion, allowed), free_tokens(l) / 3));
     const uint64_t room = minus(free_tokens(l), prompt_count_tokens(r->question));
     if (room < RESULT_TOKENS_MIN) {
         return err_set(why, SHOAL_ETOOBIG,
@@ -300,7 +292,7 @@ enum shoal_err tool_loop_begin(struct tool_loop *l, struct errbuf *why)
     buf_init(&text, GENERATOR_PROMPT_BYTES_MAX);
     sources_init(&l->sources, a, why);
     l->sources.context.out = &text;
-    rc = append_question(l, least(allowed, l->chat->tools.len > 0 ? room * 2 / 3 : room));
+    rc = append_question(l, min_u64(allowed, l->chat->tools.len > 0 ? room * 2 / 3 : room));
     l->sources.context.out = NULL;
     buf_release(&text);
     return rc;
@@ -317,9 +309,9 @@ static enum shoal_err run_call(struct tool_loop *l, const struct tool_call *call
     const size_t known = s->passages.len;
     struct tool_result result = { .cost = 0 };
     s->left_out = 0;
-    s->tokens_max = least(most(PORTION_MIN, l->portion / 4),
-                          least(free_tokens(l), allowed_tokens(l, 2)));
-    const struct tool_bounds bounds = { .hits = (uint32_t)least(r->limit, RERANKED_HITS),
+    s->tokens_max = min_u64(max_u64(PORTION_MIN, l->portion / 4),
+                            min_u64(free_tokens(l), allowed_tokens(l, 2)));
+    const struct tool_bounds bounds = { .hits = (uint32_t)min_u64(r->limit, RERANKED_HITS),
                                         .tokens = (uint32_t)s->tokens_max,
                                         .deadline_ns = answer__now_ns(a) + (time_left_ns(a) / 2) };
     l->calls++;
@@ -398,7 +390,7 @@ enum shoal_err tool_loop_advance(struct tool_loop *l, struct slice text, struct 
     const struct generate_stats *g = &a->out->generation;
     struct generator_request *chat = l->chat;
     uint64_t written = prompt_count_tokens(text);
-    calls->len = least(calls->len, ROUND_CALLS_MAX);
+    calls->len = min_u64(calls->len, ROUND_CALLS_MAX);
     for (size_t i = 0; i < calls->len; i++) {
         written += prompt_count_tokens(calls->list[i].arguments);
     }
@@ -406,8 +398,8 @@ enum shoal_err tool_loop_advance(struct tool_loop *l, struct slice text, struct 
         written = minus(g->generated_tokens, l->answer_tokens - chat->max_tokens);
     }
     /* A provider's thoughts count for the budget, but not for max_tokens. */
-    chat->max_tokens = (uint32_t)least(minus(chat->max_tokens, written),
-                                       minus(a->request->tokens_allowed, g->generated_tokens));
+    chat->max_tokens = (uint32_t)min_u64(minus(chat->max_tokens, written),
+                                         minus(a->request->tokens_allowed, g->generated_tokens));
     if (chat->tools.choice == TOOL_CHOICE_NONE || chat->max_tokens == 0) {
         return err_set(l->sources.context.why, SHOAL_EPROTO,
                        "%s has called tools up to its limit, and has not answered", g->model);

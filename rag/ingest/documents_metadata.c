@@ -1,17 +1,13 @@
 #include "rag/ingest/documents_metadata.h"
 
 #include "base/json/json_body.h"
+#include "base/order.h"
 #include "base/scope.h"
 #include "server/documents/payload.h"
 
 #include <stdlib.h>
 
 enum field_choice { FIELDS_NAMED, FIELDS_OTHERS, FIELDS_NOT_NULL, FIELDS_AS_NAMES };
-
-static int compare_names(const void *a, const void *b)
-{
-    return slice_compare(*(const struct slice *)a, *(const struct slice *)b);
-}
 
 /* Copies some members of an object; without any, *out is empty. The first two choices go by the
  * keys of the object `names`. These are sorted, since both objects may have very many. */
@@ -34,13 +30,13 @@ static enum shoal_err choose(struct slice from, enum field_choice choice, struct
     for (struct json_iter it = json_iter(json_root(named)); json_next(&it, &sorted[len], &v);) {
         len++;
     }
-    qsort(sorted, len, sizeof(*sorted), compare_names);
+    qsort(sorted, len, sizeof(*sorted), order_slice);
     SCOPED(buf_release) struct buf text = { 0 };
     struct json_writer w;
     json_begin_body(&w, &text, arena->max);
     for (struct json_iter it = json_iter(json_root(all));
          json_kind(json_root(all)) == JSON_OBJECT && json_next(&it, &key, &v);) {
-        const bool is_named = bsearch(&key, sorted, len, sizeof(key), compare_names) != NULL;
+        const bool is_named = bsearch(&key, sorted, len, sizeof(key), order_slice) != NULL;
         if (choice == FIELDS_NOT_NULL ? json_kind(v) != JSON_NULL
                                       : is_named == (choice == FIELDS_NAMED)) {
             json_key_slice(&w, key);

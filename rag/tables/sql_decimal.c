@@ -1,5 +1,6 @@
 #include "rag/tables/sql_decimal.h"
 
+#include "base/order.h"
 #include "text/decimal.h"
 
 #include <sqlite3.h>
@@ -146,13 +147,6 @@ static void gather(sqlite3_context *ctx, int len, sqlite3_value **args)
     check_unit(ctx, len, args, &n->unit);
 }
 
-static int compare_doubles(const void *a, const void *b)
-{
-    const double *x = a;
-    const double *y = b;
-    return (*x > *y) - (*x < *y);
-}
-
 static void put_median(sqlite3_context *ctx)
 {
     const struct sql_numbers *n = sqlite3_aggregate_context(ctx, 0);
@@ -160,7 +154,7 @@ static void put_median(sqlite3_context *ctx)
         sqlite3_result_null(ctx);
         return;
     }
-    qsort(n->list, n->len, sizeof(*n->list), compare_doubles);
+    qsort(n->list, n->len, sizeof(*n->list), order_f64);
     const struct decimal sum = decimal_add(decimal_from_double(n->list[(n->len - 1) / 2]),
                                            decimal_from_double(n->list[n->len / 2]));
     sqlite3_result_double(ctx, decimal_to_double(decimal_divide(sum, 2)));

@@ -2,6 +2,7 @@
  * collections again that the last one could not save, also those that another gateway had to leave
  * out because of its zone. */
 #include "base/log.h"
+#include "base/order.h"
 #include "server/backup/backups_private.h"
 
 /* A backup that the schedule makes may take so long. */
@@ -9,14 +10,9 @@
 /* After a failure the schedule tries again, at the latest after this. */
 #define RETRY_MS_MAX (UINT64_C(5) * 60 * 1000)
 
-static uint64_t least(uint64_t a, uint64_t b)
-{
-    return a < b ? a : b;
-}
-
 static uint64_t retry_ms(const struct backups *b)
 {
-    return least(b->config.every_ms, RETRY_MS_MAX);
+    return min_u64(b->config.every_ms, RETRY_MS_MAX);
 }
 
 static bool has_nothing(const struct backups *b)
@@ -38,7 +34,7 @@ static uint64_t due_in(const struct backups_work *work)
     const uint64_t now_ms = directory_time_ns(b->config.directory, TIME_OF_BACKUPS) / NS_PER_MS;
     const uint64_t due_ms = last == NULL ? 0 : (last->created_s * 1000) + b->config.every_ms;
     const bool is_ahead = due_ms > now_ms + b->config.every_ms + TIME_SKEW_MS; /* a wrong date */
-    return due_ms <= now_ms || is_ahead ? 0 : least(due_ms - now_ms, b->config.every_ms);
+    return due_ms <= now_ms || is_ahead ? 0 : min_u64(due_ms - now_ms, b->config.every_ms);
 }
 
 /* Returns the last backup if this gateway may be able to complete it. */
@@ -63,7 +59,7 @@ static enum shoal_err make_or_complete(struct backups_work *work, uint64_t *paus
     }
     const enum shoal_err rc = backups__make(work, &order, &made, &sent, why);
     const uint64_t took_ms = clock_mono_ms(b->config.clock) - begun_ms;
-    *pause_ms = b->config.every_ms - least(took_ms, b->config.every_ms / 2);
+    *pause_ms = b->config.every_ms - min_u64(took_ms, b->config.every_ms / 2);
     backups__note_outcome(work->site, rc, why);
     return rc;
 }
@@ -91,7 +87,7 @@ static enum shoal_err work_when_due(struct backup_site *site, struct arena *aren
     }
     rc = make_or_complete(&work, pause_ms, why);
     if (find_incomplete(&work) != NULL) {
-        *pause_ms = least(*pause_ms, retry_ms(site->backups));
+        *pause_ms = min_u64(*pause_ms, retry_ms(site->backups));
     }
     backups__end(&work);
     return rc;

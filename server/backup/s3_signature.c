@@ -1,6 +1,7 @@
 #include "server/backup/s3_signature.h"
 
 #include "base/digest.h"
+#include "base/order.h"
 #include "base/scan.h"
 #include "base/scope.h"
 
@@ -23,11 +24,6 @@ struct signer {
     const char *fields[FIELDS_MAX]; /* "name:value", sorted */
     size_t len;
 };
-
-static int compare_fields(const void *a, const void *b)
-{
-    return strcmp(*(const char *const *)a, *(const char *const *)b);
-}
 
 static void add_field(struct signer *s, const char *name, struct slice value)
 {
@@ -56,7 +52,7 @@ static enum shoal_err list_fields(struct signer *s)
     for (size_t at = 0; at < s->text.len; at += strlen(s->text.data + at) + 1) {
         s->fields[s->len++] = s->text.data + at;
     }
-    qsort((void *)s->fields, s->len, sizeof(s->fields[0]), compare_fields);
+    qsort((void *)s->fields, s->len, sizeof(s->fields[0]), order_str);
     return SHOAL_OK;
 }
 

@@ -1,5 +1,7 @@
 #include "shard/upkeep/build_cost.h"
 
+#include "base/order.h"
+
 static uint32_t greatest_dim(const struct schema *schema)
 {
     uint32_t dim = 0;
@@ -68,16 +70,6 @@ static uint64_t stored_per_row(const struct generation *g, uint32_t space)
     return rows == 0 ? 0 : bytes / rows;
 }
 
-static uint64_t greater(uint64_t a, uint64_t b)
-{
-    return a > b ? a : b;
-}
-
-static uint64_t lesser(uint64_t a, uint64_t b)
-{
-    return a < b ? a : b;
-}
-
 /* Some limits remain in a large segment: sparse vectors, multivectors and the graphs of tenants
  * must fit their parts with room to spare, and the links of a graph are counted in 32 bits. */
 uint64_t build_rows_max(const struct generation *g, const struct shard_options *options,
@@ -89,15 +81,15 @@ uint64_t build_rows_max(const struct generation *g, const struct shard_options *
         const struct space *space = &g->schema.spaces[i];
         const struct space_options *o = &options->spaces[i];
         const uint64_t stored = space->kind == VECTOR_DENSE ? 0 : stored_per_row(g, i);
-        const uint64_t m = greater(o->m, o->tenant_m);
+        const uint64_t m = max_u64(o->m, o->tenant_m);
         const uint64_t graph = g->tenants == 0 ? 4 * m : 2 * (8 * m + space->dim);
         disk_per_row += memory_per_vector(space, o, g->tenants != 0) + 8 * stored +
                         FILE_ROW_OVERHEAD;
-        limited_per_row = greater(limited_per_row, greater(2 * stored, graph));
+        limited_per_row = max_u64(limited_per_row, max_u64(2 * stored, graph));
     }
-    const uint64_t large = lesser(build_budget_large_room(budget) / disk_per_row,
-                                  SEGMENT_PART_BYTES_MAX / limited_per_row);
-    return greater(large, segment_large_above(greatest_dim(&g->schema)));
+    const uint64_t large = min_u64(build_budget_large_room(budget) / disk_per_row,
+                                   SEGMENT_PART_BYTES_MAX / limited_per_row);
+    return max_u64(large, segment_large_above(greatest_dim(&g->schema)));
 }
 
 /* `rows` decides whether spilling saves memory. */
@@ -115,13 +107,13 @@ static uint64_t row_bytes(const struct generation *g, const struct shard_options
                                             .codec = o->codec };
         uint64_t bytes = memory_per_vector(space, o, g->tenants != 0);
         if (space->kind != VECTOR_DENSE) {
-            bytes = greater(bytes, STORED_TIMES * stored_per_row(g, i));
+            bytes = max_u64(bytes, STORED_TIMES * stored_per_row(g, i));
         } else if (spilled != SPILLED_NOTHING && g->tenants == 0 &&
                    index_codec_fits(o->codec, space->distance) &&
                    index_builds_in_passes(&index, rows)) {
             bytes = memory_per_spilled(space, spilled, saves_memory);
         }
-        most = greater(most, bytes);
+        most = max_u64(most, bytes);
     }
     return most + ROW_OVERHEAD;
 }
@@ -164,8 +156,8 @@ uint64_t build_window_bytes(const struct generation *g, const struct shard_optio
     }
     const uint64_t share = rows_within(budget, 1);
     const uint64_t least = rows * row_bytes(g, options, SPILLED_ALL, rows, saves_memory);
-    return rows * greater(window_per_row(greatest_dim(&g->schema)), 1) + share -
-           lesser(least, share);
+    return rows * max_u64(window_per_row(greatest_dim(&g->schema)), 1) + share -
+           min_u64(least, share);
 }
 
 /* Returns what a row takes in a build that spills and makes links, with their sketches. */
@@ -196,6 +188,6 @@ uint64_t build_memory_bytes(const struct generation *g, const struct shard_optio
     const bool saves_memory = build_budget_lacks_cache(budget);
     return build_window_bytes(g, options, budget, rows) == 0
                ? rows * row_bytes(g, options, SPILLED_VECTORS, rows, saves_memory)
-               : greater(rows * row_bytes(g, options, SPILLED_ALL, rows, saves_memory),
+               : max_u64(rows * row_bytes(g, options, SPILLED_ALL, rows, saves_memory),
                          rows_within(budget, 1));
 }

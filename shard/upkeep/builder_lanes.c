@@ -1,5 +1,7 @@
 #include "shard/upkeep/builder_lanes.h"
 
+#include "base/order.h"
+
 #include <assert.h>
 #include <stdio.h>
 
@@ -12,11 +14,6 @@ bool builder__has_claim(const struct build_lane *lane)
 {
     assert(mutex_is_held(&lane->builder->lock));
     return lane->claim.kind != BUILD_NOTHING;
-}
-
-static uint64_t lesser(uint64_t a, uint64_t b)
-{
-    return a < b ? a : b;
 }
 
 /* The row before which BUILDER_MERGES stays; 0: none. A parked merge does not grow, or it would
@@ -51,8 +48,8 @@ static struct build_rules rules_now(const struct builder *b, int lane, const str
         .few_rows = options->index_kb == 0 ? options->seal_rows
                                            : build_few_rows(&g->schema, options->index_kb),
         .seal_to = b->seal_to,
-        .rows_max = lesser(by_memory, build_rows_max(g, options, budget)),
-        .short_rows = lesser(short_rows, sealing * SHORT_SEALINGS_MAX),
+        .rows_max = min_u64(by_memory, build_rows_max(g, options, budget)),
+        .short_rows = min_u64(short_rows, sealing * SHORT_SEALINGS_MAX),
         .merge_to = merge_to(b),
         .erase_below = b->erase_below,
         .loading = clock_mono_ns(b->config.clock) < b->loaded_ns,

@@ -3,6 +3,7 @@
 #include "base/array.h"
 #include "base/hash.h"
 #include "base/mem.h"
+#include "base/order.h"
 #include "base/utf8.h"
 
 #include <stdlib.h>
@@ -33,12 +34,6 @@ static struct slice name_of(struct slice text)
         text = slice_make(text.data + 1, text.len - 1);
     }
     return text;
-}
-
-static int compare_names(const void *a, const void *b)
-{
-    return (*(const uint64_t *)a > *(const uint64_t *)b) -
-           (*(const uint64_t *)a < *(const uint64_t *)b);
 }
 
 /* A token that begins like a word cannot be hidden, so it is never written. */
@@ -98,7 +93,7 @@ enum shoal_err control_tokens__init(struct control_tokens *out, const struct mod
             }
         }
     }
-    qsort(out->names, out->len, sizeof(*out->names), compare_names);
+    qsort(out->names, out->len, sizeof(*out->names), order_u64);
     return SHOAL_OK;
 }
 
@@ -125,7 +120,7 @@ static bool is_name_of_token(const struct control_tokens *c, struct slice text)
     }
     const struct slice name = name_of(text);
     const uint64_t hash = hash64(name.data, name.len);
-    return bsearch(&hash, c->names, c->len, sizeof(hash), compare_names) != NULL;
+    return bsearch(&hash, c->names, c->len, sizeof(hash), order_u64) != NULL;
 }
 
 void control_tokens__hide(const struct control_tokens *c, struct slice text, struct buf *out)

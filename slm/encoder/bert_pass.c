@@ -4,6 +4,7 @@
 #include "slm/encoder/bert_pass.h"
 
 #include "base/mem.h"
+#include "base/order.h"
 #include "base/pool_each.h"
 #include "slm/encoder/relative.h"
 
@@ -61,11 +62,6 @@ struct tile_range {
 static size_t divide_up(size_t a, size_t b)
 {
     return (a + b - 1) / b;
-}
-
-static size_t smaller(size_t a, size_t b)
-{
-    return a < b ? a : b;
 }
 
 /* --- new and free ----------------------------------------------------------------------------- */
@@ -130,7 +126,7 @@ enum shoal_err bert_pass__new(const struct bert *bert, size_t tokens_max, unsign
     p->bert = bert;
     p->stride = bert->dim + bert->dim / bert->heads;
     p->tokens_max = tiles * bert->kernels->lanes;
-    p->threads = (unsigned)smaller(threads, tiles);
+    p->threads = (unsigned)min_u64(threads, tiles);
     const enum shoal_err rc = pass_init(p, why);
     if (rc != SHOAL_OK) {
         bert_pass__free(p);
@@ -211,7 +207,7 @@ static bool embed(void *arg, size_t group, unsigned worker)
     float *rows = p->scratch[worker].tiles;
     float *spare = rows + lanes * b->dim;
     for (size_t first = g.first * lanes; first < (g.first + g.len) * lanes; first += lanes) {
-        const size_t len = smaller(lanes, (size_t)p->batch->n_tokens - first);
+        const size_t len = min_u64(lanes, (size_t)p->batch->n_tokens - first);
         for (size_t t = 0; t < len; t++) {
             float *row = rows + t * b->dim;
             bert__table_row(&b->words, (size_t)p->batch->token[first + t], row);
@@ -303,7 +299,7 @@ static void attend_head(const struct bert_pass *p, const struct bert_scratch *s,
                                 .bias = s->bias,
                                 .scores = s->scores };
     const size_t first = begin / lanes > g.first ? begin / lanes : g.first;
-    const size_t last = smaller(divide_up(end, lanes), g.first + g.len);
+    const size_t last = min_u64(divide_up(end, lanes), g.first + g.len);
     for (size_t tile = first; tile < last; tile += a.tiles) {
         /* The shares are equal, since a tile alone is slow: four tiles become two and two. */
         a.tiles = divide_up(last - tile, divide_up(last - tile, TILE_QUERIES_MAX));
@@ -312,7 +308,7 @@ static void attend_head(const struct bert_pass *p, const struct bert_scratch *s,
         a.out = s->tiles + a.first * b->dim - g.offset + at;
         if (a.reach > 0) { /* The kernel gets only the part of the text that these tiles reach. */
             a.begin = a.first > begin + a.reach ? a.first - a.reach : begin;
-            a.end = smaller(end, a.first + a.tiles * lanes + a.reach);
+            a.end = min_u64(end, a.first + a.tiles * lanes + a.reach);
         }
         if (p->products != NULL) {
             relative__bias(b, p->products, head, &a, s->bias);
@@ -329,7 +325,7 @@ static void attend(const struct bert_pass *p, const struct bert_scratch *s, stru
     const size_t tile_floats = p->bert->dim * lanes;
     memset(s->tiles + (g.len - 1) * tile_floats, 0, tile_floats * sizeof(float));
     size_t begin = g.first * lanes - (size_t)p->batch->pos[g.first * lanes];
-    while (begin < smaller(tokens, (g.first + g.len) * lanes)) {
+    while (begin < min_u64(tokens, (g.first + g.len) * lanes)) {
         size_t end = begin + 1;
         while (end < tokens && p->batch->pos[end] != 0) {
             end++;
@@ -361,7 +357,7 @@ static void widen(const struct bert_pass *p, const struct bert_scratch *s, struc
     quantize_states(p, s, g, &p->layer->up_input_norm);
     for (size_t row = 0; row < up->rows; row += STRIP_FEATURES) {
         const struct tile_matrix strip = tile_matrix_rows(up, row,
-                                                          smaller(STRIP_FEATURES, up->rows - row));
+                                                          min_u64(STRIP_FEATURES, up->rows - row));
         k->multiply(&strip, s->codes, g.len, s->strip, strip.rows, s->panel);
         const size_t gate_at = g.len * strip.rows * k->lanes;
         if (p->bert->is_modern) {
@@ -398,7 +394,7 @@ static void run_step(struct bert_pass *p, pool_part_fn *step, size_t tokens)
 {
     const size_t groups = divide_up(divide_up(tokens, GROUP_TOKENS_MAX), p->threads) * p->threads;
     p->tiles_len = divide_up(tokens, p->bert->kernels->lanes);
-    p->groups_len = smaller(groups, p->tiles_len);
+    p->groups_len = min_u64(groups, p->tiles_len);
     pool_each(p->helpers, p->threads - 1, p->groups_len, step, p);
 }
 
@@ -419,7 +415,7 @@ const float *bert_pass__run(struct bert_pass *p, const struct llama_batch *batch
     float *rows = p->queries;
     for (size_t t = 0; t < wanted; t += b->kernels->lanes) {
         b->kernels->to_rows(p->states + t * b->dim, b->dim, rows + t * b->dim, b->dim,
-                            smaller(b->kernels->lanes, wanted - t));
+                            min_u64(b->kernels->lanes, wanted - t));
     }
     return rows;
 }

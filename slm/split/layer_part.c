@@ -1,6 +1,7 @@
 #include "slm/split/layer_part.h"
 
 #include "base/mem.h"
+#include "base/order.h"
 #include "base/thread.h"
 #include "slm/model.h"
 #include "slm/split/part_backend.h"
@@ -25,11 +26,6 @@ struct layer_part {
     char out[LAYER_PART_PIECE_MAX];
 };
 
-static size_t least(size_t a, size_t b)
-{
-    return a < b ? a : b;
-}
-
 /* After a failure the server gets no further: its head must not take a reply for a result. */
 static bool goes_on(struct layer_part *part)
 {
@@ -42,7 +38,7 @@ static bool take_input(void *arg, void *data, size_t len)
     size_t done = 0;
     mutex_lock(&part->lock);
     while (done < len && goes_on(part)) {
-        const size_t n = least(len - done, part->in_len - part->in_at);
+        const size_t n = min_u64(len - done, part->in_len - part->in_at);
         memcpy((char *)data + done, part->in + part->in_at, n);
         part->in_at += n;
         done += n;
@@ -62,7 +58,7 @@ static bool put_output(void *arg, const void *data, size_t len)
     size_t done = 0;
     mutex_lock(&part->lock);
     while (done < len && goes_on(part)) {
-        const size_t n = least(len - done, LAYER_PART_PIECE_MAX - part->out_len);
+        const size_t n = min_u64(len - done, LAYER_PART_PIECE_MAX - part->out_len);
         memcpy(part->out + part->out_len, (const char *)data + done, n);
         part->out_len += n;
         done += n;

@@ -1,5 +1,6 @@
 #include "slm/split/layer_plan.h"
 
+#include "base/order.h"
 #include "slm/backend/backend.h"
 #include "slm/model.h"
 
@@ -18,11 +19,6 @@
 #define PROCESS_BYTES (32 * MB)    /* for code, graphs and messages */
 
 /* --- sizes ------------------------------------------------------------------------------------ */
-
-static uint64_t most(uint64_t a, uint64_t b)
-{
-    return a > b ? a : b;
-}
 
 /* Returns the number under "ARCH.name", which may be given for each layer. */
 static uint64_t setting(const struct gguf_context *file, const char *name, uint32_t layer,
@@ -50,7 +46,7 @@ static uint64_t setting(const struct gguf_context *file, const char *name, uint3
 /* Returns the bytes of one token's keys and values in a layer. They are float16. */
 static uint64_t cell_bytes(const struct gguf_context *file, uint32_t layer)
 {
-    const uint64_t heads = most(setting(file, "attention.head_count", layer, 1), 1);
+    const uint64_t heads = max_u64(setting(file, "attention.head_count", layer, 1), 1);
     const uint64_t usual = setting(file, "embedding_length", layer, 0) / heads;
     return 2 * setting(file, "attention.head_count_kv", layer, heads) *
            (setting(file, "attention.key_length", layer, usual) +
@@ -80,8 +76,8 @@ static void measure(const struct gguf_context *file, uint64_t cells, struct laye
                                                              : out->len;
         if (layer < out->len) {
             out->layers[layer] += bytes;
-            largest = most(largest, bytes);
-            widest = most(widest, (uint64_t)gguf_get_tensor_ne(file, i)[1]);
+            largest = max_u64(largest, bytes);
+            widest = max_u64(widest, (uint64_t)gguf_get_tensor_ne(file, i)[1]);
         } else {
             out->head += bytes +
                          (strcmp(name, "token_embd.weight") == 0 ? output_bytes(file, i) : 0);
@@ -92,7 +88,7 @@ static void measure(const struct gguf_context *file, uint64_t cells, struct laye
     }
     /* A step holds a few activations at once, and the mask of its attention. A tensor is copied
      * while it is sent or repacked. */
-    const uint64_t experts = most(setting(file, "expert_used_count", 0, 1), 1);
+    const uint64_t experts = max_u64(setting(file, "expert_used_count", 0, 1), 1);
     out->work = PROCESS_BYTES + largest +
                 STEP_TOKENS * sizeof(float) * (5 * widest * experts + cells);
 }

@@ -1,5 +1,6 @@
 /* The result of `shoal eval`: figures by set and in all, and then the failures. */
 #include "base/mem.h"
+#include "base/order.h"
 #include "client/cli/answers/eval.h"
 #include "client/cli/core/table.h"
 
@@ -47,13 +48,6 @@ static double ratio_of(struct eval_share share)
     return (double)share.count / (double)share.of;
 }
 
-static int compare_times(const void *a, const void *b)
-{
-    const double x = *(const double *)a;
-    const double y = *(const double *)b;
-    return (x > y) - (x < y);
-}
-
 /* `set` is EVAL_SETS_MAX for all. `times` is scratch, with room for each question. */
 static struct eval_figures figures_of(const struct eval *e, size_t set, double *times)
 {
@@ -79,7 +73,7 @@ static struct eval_figures figures_of(const struct eval *e, size_t set, double *
             times[len++] = q->first_words_s;
         }
     }
-    qsort(times, len, sizeof(*times), compare_times);
+    qsort(times, len, sizeof(*times), order_f64);
     f.first_words_s = len == 0 ? 0 : (times[(len - 1) / 2] + times[len / 2]) / 2;
     return f;
 }

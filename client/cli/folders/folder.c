@@ -2,6 +2,7 @@
 
 #include "base/hash.h"
 #include "base/mem.h"
+#include "base/order.h"
 #include "base/scan.h"
 #include "base/thread.h"
 #include "client/cli/core/request.h"
@@ -105,17 +106,12 @@ static enum shoal_err add_path(struct folder *f, const char *given, struct errbu
     return copy != NULL ? SHOAL_OK : SHOAL_ENOMEM;
 }
 
-static int compare_paths(const void *a, const void *b)
-{
-    return strcmp(*(const char *const *)a, *(const char *const *)b);
-}
-
 /* Sorts the paths, and drops those that another one has within it. */
 static enum shoal_err settle_paths(struct folder_files *files, struct errbuf *why)
 {
     size_t kept = 0;
     size_t bytes = 0;
-    qsort((void *)files->paths, files->len, sizeof(*files->paths), compare_paths);
+    qsort((void *)files->paths, files->len, sizeof(*files->paths), order_str);
     const size_t base_len = folder_base_len(files);
     for (size_t i = 0; i < files->len && bytes <= PATHS_BYTES_MAX; i++) {
         const char *path = files->paths[i];

@@ -3,6 +3,7 @@
 #include "base/array.h"
 #include "base/bytes.h"
 #include "base/json/json_read.h"
+#include "base/order.h"
 #include "base/scope.h"
 #include "index/sparse/sparse.h"
 
@@ -136,13 +137,6 @@ static bool add_token(void *arg, struct slice token)
     return !t->failed;
 }
 
-static int compare(const void *a, const void *b)
-{
-    const uint32_t x = *(const uint32_t *)a;
-    const uint32_t y = *(const uint32_t *)b;
-    return (x > y) - (x < y);
-}
-
 /* How many different indices there are, once sorted. */
 static size_t count_different(const struct token_indices *t)
 {
@@ -171,7 +165,7 @@ enum shoal_err bm25_vector(const struct bm25 *m, struct slice text, bool query, 
     if (text_tokens(&m->rules, text, query, add_token, &t) != SHOAL_OK || t.failed) {
         return SHOAL_ENOMEM;
     }
-    qsort(t.indices, t.len, sizeof(*t.indices), compare);
+    qsort(t.indices, t.len, sizeof(*t.indices), order_u32);
     const size_t n = count_different(&t);
     if (n > SPARSE_LEN_MAX) {
         return err_set(why, SHOAL_ETOOBIG, "a text of %zu different words; up to %u are possible",

@@ -1,4 +1,5 @@
 /* The operations that show and change the cluster. server/cluster/ does the work. */
+#include "base/order.h"
 #include "base/scope.h"
 #include "server/cluster/cluster_change.h"
 #include "server/cluster/recovery.h"
@@ -282,11 +283,6 @@ static const struct json_key report_keys[] = {
 static const struct json_type report_type = { JSON_OBJECT_TYPE(struct recovery_report,
                                                                report_keys) };
 
-static int compare_names(const void *a, const void *b)
-{
-    return strcmp(*(const char *const *)a, *(const char *const *)b);
-}
-
 static enum shoal_err fill_report(struct recovery_report *out, struct arena *arena)
 {
     const struct catalog_map *m = out->of.map;
@@ -300,8 +296,8 @@ static enum shoal_err fill_report(struct recovery_report *out, struct arena *are
             out->survivors[out->survivors_len++] = m->nodes[i].name;
         }
     }
-    qsort((void *)out->lost, out->lost_len, sizeof(char *), compare_names);
-    qsort((void *)out->survivors, out->survivors_len, sizeof(char *), compare_names);
+    qsort((void *)out->lost, out->lost_len, sizeof(char *), order_str);
+    qsort((void *)out->survivors, out->survivors_len, sizeof(char *), order_str);
     out->shards = arena_array(arena, plan->shards_len, sizeof(*out->shards));
     for (size_t i = 0; out->shards != NULL && i < plan->shards_len; i++) {
         const struct recovery_shard *s = &plan->shards[i];
