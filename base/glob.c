@@ -16,16 +16,6 @@ struct slice glob_of_line(struct slice line)
     return line_begins(line, "#") ? SLICE_LIT("") : line;
 }
 
-/* Takes the text up to the next slash off *rest, and the slash too. */
-static struct slice take_name(struct slice *rest)
-{
-    const char *slash = memchr(rest->data, '/', rest->len);
-    const struct slice name = slice_make(rest->data,
-                                         slash == NULL ? rest->len : (size_t)(slash - rest->data));
-    *rest = line_from(*rest, name.len + 1);
-    return name;
-}
-
 static bool name_matches(struct slice glob, struct slice name, bool ignores_case)
 {
     char glob_text[GLOB_BYTES_MAX + 1];
@@ -47,18 +37,18 @@ static bool path_matches(struct slice pattern, struct slice path, bool ignores_c
     struct slice pattern_again = { NULL, 0 };
     struct slice path_again = { NULL, 0 };
     while (path.len > 0) {
-        const struct slice glob = take_name(&pattern);
+        const struct slice glob = line_take(&pattern, '/');
         if (slice_is(glob, "**")) {
             if (pattern.len == 0) {
                 return true;
             }
             pattern_again = pattern;
             path_again = path;
-        } else if (!name_matches(glob, take_name(&path), ignores_case)) {
+        } else if (!name_matches(glob, line_take(&path, '/'), ignores_case)) {
             if (pattern_again.len == 0) {
                 return false;
             }
-            (void)take_name(&path_again);
+            (void)line_take(&path_again, '/');
             pattern = pattern_again;
             path = path_again;
         }
@@ -87,7 +77,7 @@ bool glob_leads_into(struct slice pattern, struct slice folder, bool ignores_cas
     bool matches = !line_begins(pattern, "**");
     pattern = line_from(pattern, line_begins(pattern, "/"));
     while (matches && folder.len > 0 && !line_begins(pattern, "**")) {
-        matches = name_matches(take_name(&pattern), take_name(&folder), ignores_case);
+        matches = name_matches(line_take(&pattern, '/'), line_take(&folder, '/'), ignores_case);
     }
     return matches && pattern.len > 0;
 }

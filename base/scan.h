@@ -72,6 +72,17 @@ static inline struct slice line_from(struct slice line, size_t at)
     return at < line.len ? slice_make(line.data + at, line.len - at) : slice_make("", 0);
 }
 
+/* Takes the part before the separator off `rest`, and drops the separator. Takes all without one.
+ */
+static inline struct slice line_take(struct slice *rest, char separator)
+{
+    const char *at = rest->len == 0 ? NULL : (const char *)memchr(rest->data, separator, rest->len);
+    const struct slice part = at == NULL ? *rest
+                                         : slice_make(rest->data, (size_t)(at - rest->data));
+    *rest = line_from(*rest, part.len + 1);
+    return part;
+}
+
 /* Bytes of white space at the beginning. */
 static inline size_t line_indent(struct slice line)
 {
@@ -126,6 +137,12 @@ static inline bool line_begins(struct slice line, const char *word)
     return line.len >= len && strncasecmp(line.data, word, len) == 0;
 }
 
+/* Case does not count. */
+static inline bool line_is(struct slice line, const char *word)
+{
+    return line.len == strlen(word) && strncasecmp(line.data, word, line.len) == 0;
+}
+
 static inline bool line_ends_with_any(struct slice line, const char *chars)
 {
     return line.len > 0 && line_has_only(line_from(line, line.len - 1), chars);
@@ -159,11 +176,32 @@ static inline bool word_is_among(struct slice word, const char *const *list, siz
     return false;
 }
 
+static inline bool char_is_digit(char c)
+{
+    return c >= '0' && c <= '9';
+}
+
+/* White space of ASCII, in every locale. */
+static inline bool char_is_space(char c)
+{
+    return c == ' ' || (c >= '\t' && c <= '\r');
+}
+
 /* Returns the value of a hexadecimal digit, or -1. */
 static inline int hex_value(char c)
 {
     const char lower = (char)(c | 0x20);
     return c >= '0' && c <= '9' ? c - '0' : lower >= 'a' && lower <= 'f' ? lower - 'a' + 10 : -1;
+}
+
+/* Reads exactly 16 hexadecimal digits in lower case, as "%016" PRIx64 prints them. */
+static inline bool hex_read_u64(struct slice text, uint64_t *out)
+{
+    *out = 0;
+    for (size_t i = 0; i < text.len; i++) {
+        *out = *out << 4 | ((uint64_t)hex_value(text.data[i]) & 0xFU);
+    }
+    return text.len == 16 && line_has_only(text, "0123456789abcdef");
 }
 
 /* How often the first character stands at the beginning. */

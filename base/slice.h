@@ -44,6 +44,17 @@ static inline bool slice_is(struct slice a, const char *s)
     return slice_equal(a, slice_from_str(s));
 }
 
+static inline bool slice_begins(struct slice a, const char *prefix)
+{
+    const size_t len = strlen(prefix);
+    return a.len >= len && slice_is(slice_make(a.data, len), prefix);
+}
+
+static inline bool slice_contains(struct slice a, const char *part)
+{
+    return a.len > 0 && memmem(a.data, a.len, part, strlen(part)) != NULL;
+}
+
 #define SLICE_DECIMAL_MAX 20
 
 /* The decimal digits of a number, somewhere in `room`. */

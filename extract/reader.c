@@ -14,16 +14,6 @@ static struct slice value_of(const char *reader, const char *key)
     return slice_make(value, strcspn(value, " "));
 }
 
-/* Takes the first name off "deu+eng". */
-static struct slice take_name(struct slice *list)
-{
-    const char *plus = memchr(list->data, '+', list->len);
-    const struct slice name = slice_make(list->data,
-                                         plus == NULL ? list->len : (size_t)(plus - list->data));
-    *list = line_from(*list, name.len + 1);
-    return name;
-}
-
 void reader_print(const char *ocr, const char *lacks, char out[READER_BYTES_MAX])
 {
     (void)snprintf(out, READER_BYTES_MAX, "%d%s%s%s%s", READER_VERSION,
@@ -55,9 +45,9 @@ bool reader_lacks_language(const char *reader)
 bool reader_gains(const char *reader, struct slice languages)
 {
     for (struct slice lacks = value_of(reader, " lacks="); lacks.len > 0;) {
-        const struct slice wanted = take_name(&lacks);
+        const struct slice wanted = line_take(&lacks, '+');
         for (struct slice rest = languages; rest.len > 0;) {
-            if (slice_equal(take_name(&rest), wanted) || slice_is(wanted, READER_LACKS_ANY)) {
+            if (slice_equal(line_take(&rest, '+'), wanted) || slice_is(wanted, READER_LACKS_ANY)) {
                 return true;
             }
         }

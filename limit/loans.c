@@ -4,6 +4,7 @@
 
 #include "base/hash.h"
 #include "base/mem.h"
+#include "base/scan.h"
 #include "base/shares.h"
 #include "base/thread.h"
 
@@ -175,25 +176,11 @@ enum shoal_err loans_add(struct loans *loans, struct slice owner, const struct l
     return rc;
 }
 
-static bool parse_id(struct slice text, uint64_t *out)
-{
-    *out = 0;
-    for (size_t i = 0; i < text.len; i++) {
-        const char c = text.data[i];
-        const bool is_digit = c >= '0' && c <= '9';
-        if (!is_digit && (c < 'a' || c > 'f')) {
-            return false;
-        }
-        *out = *out << 4 | (uint64_t)(is_digit ? c - '0' : c - 'a' + 10);
-    }
-    return text.len == LOAN_ID_LEN;
-}
-
 enum shoal_err loans_settle(struct loans *loans, struct slice owner, struct slice id,
                             const struct limit_cost *actual, uint64_t now_ns)
 {
     uint64_t number;
-    if (!parse_id(id, &number)) {
+    if (!hex_read_u64(id, &number)) {
         return SHOAL_ENOTFOUND;
     }
     mutex_lock(&loans->mutex);

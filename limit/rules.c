@@ -1,5 +1,6 @@
 /* Rules: their bounds, and the parser of their text. The grammar stands in limit.h; it is read from
  * left to right without going back, one function for each production. */
+#include "base/scan.h"
 #include "limit/algorithm.h"
 #include "limit/store.h"
 
@@ -165,11 +166,6 @@ static bool is_blank(char c)
     return c == ' ' || c == '\t' || c == '\r' || c == '\n';
 }
 
-static bool is_digit(char c)
-{
-    return c >= '0' && c <= '9';
-}
-
 static void skip_blanks(struct rules_reader *c)
 {
     while (c->at < c->text.len && is_blank(c->text.data[c->at])) {
@@ -221,7 +217,7 @@ static bool take_number(struct rules_reader *c, uint64_t *out)
     skip_blanks(c);
     size_t start = c->at;
     uint64_t n = 0;
-    while (c->at < c->text.len && is_digit(c->text.data[c->at])) {
+    while (c->at < c->text.len && char_is_digit(c->text.data[c->at])) {
         uint64_t digit = (uint64_t)(c->text.data[c->at] - '0');
         n = n > (UINT64_MAX - digit) / 10 ? UINT64_MAX : n * 10 + digit;
         c->at++;
@@ -243,7 +239,7 @@ static bool take_amount(struct rules_reader *c, enum limit_unit unit, uint64_t *
     }
     c->at++;
     for (uint64_t worth = MONEY_MILLION / 10;
-         worth > 0 && c->at < c->text.len && is_digit(c->text.data[c->at]); worth /= 10) {
+         worth > 0 && c->at < c->text.len && char_is_digit(c->text.data[c->at]); worth /= 10) {
         *out = money_add(*out, (uint64_t)(c->text.data[c->at++] - '0'), worth);
     }
     return true;

@@ -9,6 +9,7 @@
 #include "slm/reader.h"
 
 #include "base/mem.h"
+#include "base/scan.h"
 #include "slm/cross_encoder.h"
 #include "slm/model_keys.h"
 
@@ -133,11 +134,6 @@ struct placed_list {
     size_t len;
 };
 
-static bool is_blank(char c)
-{
-    return c == ' ' || (c >= '\t' && c <= '\r');
-}
-
 static bool in_word(char c)
 {
     return (c >= '0' && c <= '9') || (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') ||
@@ -147,7 +143,7 @@ static bool in_word(char c)
 /* An answer has whole words. */
 static struct placed widen(struct slice text, struct placed p)
 {
-    while (p.begin < p.end && is_blank(text.data[p.begin])) {
+    while (p.begin < p.end && char_is_space(text.data[p.begin])) {
         p.begin++;
     }
     while (p.begin > 0 && p.begin < p.end && in_word(text.data[p.begin]) &&
@@ -193,7 +189,7 @@ static enum shoal_err place_word_pieces(const struct model *m, struct slice text
         }
         llama_token *tokens = NULL;
         size_t len = 0;
-        if (!is_blank(text.data[at])) {
+        if (!char_is_space(text.data[at])) {
             rc = model__tokenize(m, slice_make(text.data + at, end - at), false, false, &tokens,
                                  &len);
         }
@@ -331,7 +327,7 @@ enum shoal_err reader_find(struct reader *r, struct slice question, struct slice
     }
     rc = read_all(r, slot, &asked, &read, deadline_ns, out);
     cross_encoder__give_back(&r->encoder, slot);
-    while (out->begin < out->end && is_blank(text.data[out->end - 1])) {
+    while (out->begin < out->end && char_is_space(text.data[out->end - 1])) {
         out->end--;
     }
     out->score = r->refuses ? out->score : RAW_SCALE * (out->score - RAW_HALF);

@@ -1,15 +1,12 @@
 #include "slm/think.h"
 
+#include "base/scan.h"
+
 #include <assert.h>
 #include <stdbool.h>
 
 #define MARK_BEGIN "<think>"
 #define MARK_END "</think>"
-
-static bool is_blank(char c)
-{
-    return c == ' ' || (c >= '\t' && c <= '\r');
-}
 
 /* What the held bytes and one more are: the mark, a part of it, or an answer. */
 static enum shoal_err begin(struct think *t, char c, struct buf *out)
@@ -17,7 +14,7 @@ static enum shoal_err begin(struct think *t, char c, struct buf *out)
     assert(t->held_len < sizeof(t->held));
     size_t blanks = 0;
     t->held[t->held_len++] = c;
-    while (blanks < t->held_len && is_blank(t->held[blanks])) {
+    while (blanks < t->held_len && char_is_space(t->held[blanks])) {
         blanks++;
     }
     const size_t len = t->held_len - blanks;
@@ -52,7 +49,7 @@ enum shoal_err think__push(struct think *t, struct slice text, struct buf *out)
         case THINK_BEGINS: rc = begin(t, c, out); break;
         case THINK_WITHIN: seek_end(t, c); break;
         case THINK_BEHIND:
-            if (!is_blank(c)) {
+            if (!char_is_space(c)) {
                 t->state = THINK_ANSWERS;
                 i--; /* this byte is the first of the answer */
             }

@@ -80,14 +80,11 @@ bool ignore_spells_hidden(const char *lines, struct slice name)
 {
     for (struct text_lines l = lines_of(slice_from_str(lines)); lines_next(&l);) {
         for (struct slice rest = glob_of_line(l.line); rest.len > 0 && l.line.data[0] != '!';) {
-            const char *slash = memchr(rest.data, '/', rest.len);
-            const struct slice part = slice_make(
-                rest.data, slash == NULL ? rest.len : (size_t)(slash - rest.data));
+            const struct slice part = line_take(&rest, '/');
             if (line_begins(part, ".") && !line_has_only(part, ".") &&
                 (name.len == 0 || glob_matches(part, name, false, true))) {
                 return true;
             }
-            rest = line_from(rest, part.len + 1);
         }
     }
     return false;

@@ -10,11 +10,6 @@
 /* More words without a sign of code are prose that lacks its stop. */
 #define COMMAND_WORDS_MAX 12
 
-static bool has(struct slice line, const char *text)
-{
-    return memmem(line.data, line.len, text, strlen(text)) != NULL;
-}
-
 static size_t count_words(struct slice line)
 {
     size_t words = 1;
@@ -66,16 +61,19 @@ static bool is_sentence(struct slice line)
 
 static bool is_statement(struct slice line)
 {
-    const bool is_tag = line.data[0] == '<' && line_ends_with_any(line, ">") && has(line, "</");
-    const bool has_values = has(line, "\"") || has(line, "'") || has(line, "=");
+    const bool is_tag = line.data[0] == '<' && line_ends_with_any(line, ">") &&
+                        slice_contains(line, "</");
+    const bool has_values = slice_contains(line, "\"") || slice_contains(line, "'") ||
+                            slice_contains(line, "=");
     const bool is_call = follows_name(line, '(') && (line_ends_with_any(line, ";") ||
                                                      (has_values && line_ends_with_any(line, ")")));
     const bool is_lower = islower((unsigned char)line.data[0]) != 0;
     const bool has_keyword = line_begins(line, "import ") || line_begins(line, "export ") ||
                              line_begins(line, "await ");
     return is_tag || is_call || line_ends_with_any(line, "{[(\\") ||
-           line_has_only(line, "})];, ") || has(line, " = ") || has(line, " => ") ||
-           has(line, " := ") || (is_lower && (has_keyword || has(line, " --")));
+           line_has_only(line, "})];, ") || slice_contains(line, " = ") ||
+           slice_contains(line, " => ") || slice_contains(line, " := ") ||
+           (is_lower && (has_keyword || slice_contains(line, " --")));
 }
 
 /* "with open(path) as file:" and YAML's "plugins:" have their lines indented below them. */
@@ -91,7 +89,8 @@ static bool opens_block(struct slice line, struct slice below)
 static bool is_help(struct slice line)
 {
     const bool is_option = line.len > 1 && line.data[0] == '-' && line.data[1] != ' ';
-    return (is_option && has(line, "  ")) || (line_begins(line, "Usage: ") && has(line, "["));
+    return (is_option && slice_contains(line, "  ")) ||
+           (line_begins(line, "Usage: ") && slice_contains(line, "["));
 }
 
 /* The bars of "cat log | grep -c error" part no cells. */
@@ -103,7 +102,7 @@ static bool is_pipeline(struct slice line)
     const char *dash = memmem(rest.data, rest.len, " -", 2);
     return dash != NULL && dash + 2 < line.data + line.len && isalpha((unsigned char)dash[2]) &&
            islower((unsigned char)line.data[0]) && islower((unsigned char)rest.data[0]) &&
-           !has(line, ": ");
+           !slice_contains(line, ": ");
 }
 
 static enum code_likeness judge_line(struct slice indented, struct slice below)
@@ -126,14 +125,15 @@ static enum code_likeness judge_line(struct slice indented, struct slice below)
     if (is_item && line_indent(indented) > 0 && !is_sentence(line)) {
         return CODE_POSSIBLE;
     }
-    if (is_item || has(line, " | ") || is_sentence(line) ||
+    if (is_item || slice_contains(line, " | ") || is_sentence(line) ||
         (count_words(line) > COMMAND_WORDS_MAX && !line_ends_with_any(line, "{;\\"))) {
         return CODE_UNLIKELY;
     }
-    if (is_statement(line) || has(whole, "  # ")) {
+    if (is_statement(line) || slice_contains(whole, "  # ")) {
         return CODE_CERTAIN;
     }
-    const bool has_sign = follows_name(line, '(') || follows_name(line, '=') || has(line, " --");
+    const bool has_sign = follows_name(line, '(') || follows_name(line, '=') ||
+                          slice_contains(line, " --");
     return has_sign || line.len < whole.len ? CODE_LIKELY : CODE_POSSIBLE;
 }
 

@@ -27,11 +27,6 @@ struct date_field {
     unsigned value;
 };
 
-static bool is_digit(char c)
-{
-    return c >= '0' && c <= '9';
-}
-
 /* Returns the length of the Latin letter at `at`, or 0. */
 static size_t letter_len(struct slice text, size_t at)
 {
@@ -93,7 +88,7 @@ static size_t read_digits(struct slice text, size_t at, unsigned *value)
 {
     const size_t begin = at;
     *value = 0;
-    for (; at < text.len && is_digit(text.data[at]); at++) {
+    for (; at < text.len && char_is_digit(text.data[at]); at++) {
         *value = at - begin < 8 ? *value * 10 + (unsigned)(text.data[at] - '0') : UINT32_MAX;
     }
     return at;
@@ -148,7 +143,8 @@ static void read_quarter(struct slice text, struct date_field *f)
     }
     const struct slice word = slice_make(text.data + f->begin, f->end - f->begin);
     for (unsigned i = 0; i < 4; i++) {
-        if (line_is_one_of(is_digit(word.data[0]) ? word : fold_word(word, room), ordinals[i])) {
+        if (line_is_one_of(char_is_digit(word.data[0]) ? word : fold_word(word, room),
+                           ordinals[i])) {
             *f = (struct date_field){ f->begin, end, FIELD_QUARTER, 3 * i + 1 };
             return;
         }
@@ -177,13 +173,13 @@ static struct date_field read_word(struct slice text, size_t at)
 
 static bool next_field(struct slice text, size_t at, struct date_field *out)
 {
-    while (at < text.len && !is_digit(text.data[at]) && letter_len(text, at) == 0) {
+    while (at < text.len && !char_is_digit(text.data[at]) && letter_len(text, at) == 0) {
         at += utf8_step(text.data + at, text.len - at).len;
     }
     if (at >= text.len) {
         return false;
     }
-    *out = is_digit(text.data[at]) ? read_number(text, at) : read_word(text, at);
+    *out = char_is_digit(text.data[at]) ? read_number(text, at) : read_word(text, at);
     read_quarter(text, out);
     return true;
 }
@@ -417,7 +413,7 @@ size_t version_read(struct slice text, size_t at, struct version_number *out)
                     << (16 * (VERSION_PARTS - parts));
         at = out->end + 1;
     } while (parts < VERSION_PARTS && at < text.len && text.data[at - 1] == '.' &&
-             is_digit(text.data[at]));
+             char_is_digit(text.data[at]));
     return parts;
 }
 
@@ -430,7 +426,7 @@ bool version_find(struct slice text, struct version_number *out)
     bool is_found = false;
     for (; next_field(text, before.end, &f); before = f) {
         struct date date;
-        if (!is_digit(text.data[f.begin])) {
+        if (!char_is_digit(text.data[f.begin])) {
             continue;
         }
         if (read_date(text, f, &date)) {

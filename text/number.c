@@ -14,11 +14,6 @@
 static const char *const currency_signs[] = { "$", "€", "£", "¥", "₹", "₩", "₽" };
 static const char currency_codes[] = "USD EUR GBP JPY CHF CNY RMB CAD AUD INR SEK NOK DKK PLN MXN";
 
-static bool is_digit(char c)
-{
-    return c >= '0' && c <= '9';
-}
-
 /* Takes `word` off the front of the text, if it is there. */
 static bool take(struct slice *rest, const char *word)
 {
@@ -129,7 +124,7 @@ struct digit_groups {
 static size_t count_digits(struct slice text)
 {
     size_t len = 0;
-    while (len < text.len && is_digit(text.data[len])) {
+    while (len < text.len && char_is_digit(text.data[len])) {
         len++;
     }
     return len;
@@ -244,7 +239,8 @@ static bool is_unit(struct slice text)
 static struct slice without_footnote(struct slice text)
 {
     while (text.len > 3 && text.data[text.len - 1] == ')' && text.data[text.len - 3] == '(' &&
-           (is_digit(text.data[text.len - 4]) || strchr(" )%", text.data[text.len - 4]) != NULL)) {
+           (char_is_digit(text.data[text.len - 4]) ||
+            strchr(" )%", text.data[text.len - 4]) != NULL)) {
         const struct slice before = line_trim(slice_make(text.data, text.len - 3));
         struct slice behind = before;
         if (take_currency(&behind).len == before.len) {
@@ -320,7 +316,7 @@ void number_print(const struct quantity *n, struct buf *out)
 void number_print_exact(const struct quantity *n, struct buf *out)
 {
     struct slice digits = n->digits;
-    while (digits.len > 0 && (digits.data[0] == '0' || !is_digit(digits.data[0]))) {
+    while (digits.len > 0 && (digits.data[0] == '0' || !char_is_digit(digits.data[0]))) {
         digits = line_from(digits, 1);
     }
     if (digits.len == 0) {
@@ -329,9 +325,9 @@ void number_print_exact(const struct quantity *n, struct buf *out)
     }
     int64_t whole = n->scale; /* digits that are still to come before the point */
     for (size_t i = 0; i < digits.len; i++) {
-        whole += is_digit(digits.data[i]);
+        whole += char_is_digit(digits.data[i]);
     }
-    while (digits.data[digits.len - 1] == '0' || !is_digit(digits.data[digits.len - 1])) {
+    while (digits.data[digits.len - 1] == '0' || !char_is_digit(digits.data[digits.len - 1])) {
         digits.len--;
     }
     (void)buf_append_str(out, signbit(n->value) ? "-" : "");
@@ -341,7 +337,7 @@ void number_print_exact(const struct quantity *n, struct buf *out)
     }
     for (size_t i = 0; i < digits.len || whole > 0; i++) {
         const char c = i < digits.len ? digits.data[i] : '0';
-        if (!is_digit(c)) {
+        if (!char_is_digit(c)) {
             continue;
         }
         if (whole-- == 0) {

@@ -1,6 +1,7 @@
 #include "text/words.h"
 
 #include "base/hash.h"
+#include "base/scan.h"
 #include "base/utf8.h"
 
 #include <assert.h>
@@ -55,11 +56,6 @@ static bool is_paired(uint32_t code)
     return utf8_is_ideograph(code) || (code >= 0x0E00 && code <= 0x0E7F); /* Thai */
 }
 
-static bool is_digit(char c)
-{
-    return c >= '0' && c <= '9';
-}
-
 static bool is_capital(uint32_t code)
 {
     return utf8proc_category((utf8proc_int32_t)code) == UTF8PROC_CATEGORY_LU;
@@ -69,7 +65,7 @@ static bool is_capital(uint32_t code)
 static bool joins_digits(struct slice text, size_t at)
 {
     return at > 0 && at + 1 < text.len && (text.data[at] == '.' || text.data[at] == ',') &&
-           is_digit(text.data[at - 1]) && is_digit(text.data[at + 1]);
+           char_is_digit(text.data[at - 1]) && char_is_digit(text.data[at + 1]);
 }
 
 /* Behind the word that begins at `at`, which is at least one character. */
@@ -134,7 +130,7 @@ static void number_to_digits(char word[WORD_BYTES_MAX], size_t *len)
 static uint64_t stem_of(struct sb_stemmer *stemmer, const char *word, size_t len)
 {
     const sb_symbol *stem = NULL;
-    if (!is_digit(word[0])) {
+    if (!char_is_digit(word[0])) {
         stem = sb_stemmer_stem(stemmer, (const sb_symbol *)word, (int)len);
     }
     /* Out of memory in the stemmer leaves the word as it is: it still equals itself. */
@@ -172,7 +168,7 @@ static void describe(struct slice text, struct sb_stemmer *stemmer, struct word 
     size_t len = fold(slice_make(text.data + w->begin, w->end - w->begin), folded);
     w->content = len > 0 && !is_stop_word(folded, len);
     number_to_digits(folded, &len);
-    w->number = w->content && is_digit(folded[0]); /* not "one": it is a pronoun more often */
+    w->number = w->content && char_is_digit(folded[0]); /* not "one": it is a pronoun more often */
     w->name = w->content && !w->number && is_name(text, w->begin, w->end);
     w->stem = stem_of(stemmer, folded, len);
 }

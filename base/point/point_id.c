@@ -2,25 +2,12 @@
 
 #include "base/bytes.h"
 #include "base/hash.h"
+#include "base/scan.h"
 
 #include <assert.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
-
-static int hex_digit(char c)
-{
-    if (c >= '0' && c <= '9') {
-        return c - '0';
-    }
-    if (c >= 'a' && c <= 'f') {
-        return c - 'a' + 10;
-    }
-    if (c >= 'A' && c <= 'F') {
-        return c - 'A' + 10;
-    }
-    return -1;
-}
 
 /* Takes "urn:uuid:" or a pair of braces off. */
 static struct slice strip(struct slice s)
@@ -48,8 +35,8 @@ enum shoal_err point_id_parse_uuid(struct slice text, struct point_id *out)
         if (hyphens && (byte == 4 || byte == 6 || byte == 8 || byte == 10) && s.data[at++] != '-') {
             return SHOAL_EPARSE;
         }
-        int high = hex_digit(s.data[at]);
-        int low = hex_digit(s.data[at + 1]);
+        int high = hex_value(s.data[at]);
+        int low = hex_value(s.data[at + 1]);
         if (high < 0 || low < 0) {
             return SHOAL_EPARSE;
         }

@@ -2,6 +2,7 @@
 
 #include "base/mem.h"
 #include "base/scan.h"
+#include "text/lines.h"
 
 #include <ctype.h>
 #include <limits.h>
@@ -58,15 +59,6 @@ static int bracket_step(char c)
     return (c == '(' || c == '[' || c == '{') - (c == ')' || c == ']' || c == '}');
 }
 
-static size_t indent_of(struct slice line)
-{
-    size_t len = 0;
-    while (len < line.len && (line.data[len] == ' ' || line.data[len] == '\t')) {
-        len++;
-    }
-    return len;
-}
-
 /* --- heads ------------------------------------------------------------------------------------ */
 
 /* A word may be qualified, as "Till::~Till" and "exports.price" are. */
@@ -106,9 +98,9 @@ static void read_head(struct slice text, struct code_head *h)
             return;
         }
         if (rest.data[0] == '\n') {
-            const size_t indent = indent_of(line_from(rest, 1));
+            const size_t indent = text_lines_indent(line_from(rest, 1));
             const struct slice next = line_from(rest, 1 + indent);
-            if (indent <= indent_of(text) && !line_begins(next, "{") &&
+            if (indent <= text_lines_indent(text) && !line_begins(next, "{") &&
                 !line_begins(next, "where")) {
                 return;
             }
@@ -224,7 +216,7 @@ static bool begin_definition(struct definition_search *s, size_t at, size_t begi
     struct code_head head;
     const struct slice rest = line_from(s->mask, at);
     struct open_definition d = { .number = s->out->len / sizeof(struct code_definition),
-                                 .indent = indent_of(rest),
+                                 .indent = text_lines_indent(rest),
                                  .brackets = s->brackets };
     read_head(rest, &head);
     const struct slice *name = head.len == 0 ? NULL : find_name(s, &head, &d.is_bare);
@@ -248,8 +240,8 @@ static bool begin_definition(struct definition_search *s, size_t at, size_t begi
 static bool goes_on(const struct definition_search *s, struct slice line)
 {
     const struct open_definition *d = &s->open[s->depth - 1];
-    return s->brackets > d->brackets || indent_of(line) > d->indent ||
-           (indent_of(line) == d->indent && line_is_one_of(line_trim(line), "end {"));
+    return s->brackets > d->brackets || text_lines_indent(line) > d->indent ||
+           (text_lines_indent(line) == d->indent && line_is_one_of(line_trim(line), "end {"));
 }
 
 /* Decorators and attributes stand above a definition, and in C a template or its type may. */

@@ -32,11 +32,8 @@ static double read_clock(struct slice text)
     double ms = 0;
     struct decimal part;
     for (unsigned unit = 3600000; text.len > 0; unit /= 60) {
-        const char *colon = memchr(text.data, ':', text.len);
-        const size_t len = colon == NULL ? text.len : (size_t)(colon - text.data);
-        ms += decimal_parse(slice_make(text.data, len), &part) ? decimal_to_double(part) * unit
-                                                               : HUGE_VAL;
-        text = line_from(text, len + 1);
+        const struct slice digits = line_take(&text, ':');
+        ms += decimal_parse(digits, &part) ? decimal_to_double(part) * unit : HUGE_VAL;
     }
     return round(ms);
 }

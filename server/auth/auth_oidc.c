@@ -35,15 +35,6 @@ struct claim_mapper {
 
 /* --- whom the token is for -------------------------------------------------------------------- */
 
-/* Takes the first part off a key. */
-static struct slice next_part(struct slice *key)
-{
-    const char *end = key->len == 0 ? NULL : memchr(key->data, OIDC_KEY_SEPARATOR, key->len);
-    const struct slice part = end == NULL ? *key : slice_make(key->data, (size_t)(end - key->data));
-    *key = line_from(*key, part.len + 1);
-    return part;
-}
-
 /* Checks the claims of OpenID Connect Core 1.0, section 3.1.3.7, that name the client. */
 static enum shoal_err check_id_token(const struct claim_mapper *m, bool is_renewed)
 {
@@ -306,8 +297,8 @@ static enum shoal_err identify(const struct auth_request *request, struct caller
                                struct errbuf *why)
 {
     struct slice rest = request->credential;
-    const struct slice text = next_part(&rest);
-    const struct slice verifier = next_part(&rest);
+    const struct slice text = line_take(&rest, OIDC_KEY_SEPARATOR);
+    const struct slice verifier = line_take(&rest, OIDC_KEY_SEPARATOR);
     struct jwt token;
     if (request->keys->oidc == NULL || !jwt_open(text, request->arena, &token) ||
         (token.algorithm == JWT_HS256 && verifier.len == 0)) {
@@ -326,7 +317,7 @@ static enum shoal_err identify(const struct auth_request *request, struct caller
 
 static bool begins_with_jwt(struct slice credential)
 {
-    return jwt_is(next_part(&credential));
+    return jwt_is(line_take(&credential, OIDC_KEY_SEPARATOR));
 }
 
 const struct auth_method auth_oidc = { .wants_map = begins_with_jwt, .identify = identify };

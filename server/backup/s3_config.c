@@ -21,15 +21,10 @@ static const struct {
     { "us-isof-", "csp.hci.ic.gov" }, { "eu-isoe-", "cloud.adc-e.uk" },
 };
 
-static bool starts_with(const char *text, const char *prefix)
-{
-    return strncmp(text, prefix, strlen(prefix)) == 0;
-}
-
 static const char *domain_of(const char *region)
 {
     for (size_t i = 0; i < sizeof(partitions) / sizeof(partitions[0]); i++) {
-        if (starts_with(region, partitions[i].region_prefix)) {
+        if (slice_begins(slice_from_str(region), partitions[i].region_prefix)) {
             return partitions[i].domain;
         }
     }
@@ -130,12 +125,12 @@ static enum shoal_err read_address(const struct s3_place *given, char *(*variabl
     if (strlen(region) > S3_REGION_MAX || region[strspn(region, NAME_CHARACTERS)] != '\0') {
         return err_set(why, SHOAL_EINVAL, "AWS_REGION: \"%.64s\" is no region", region);
     }
-    if (endpoint != NULL && !starts_with(endpoint, "http://") &&
-        !starts_with(endpoint, "https://")) {
+    if (endpoint != NULL && !slice_begins(slice_from_str(endpoint), "http://") &&
+        !slice_begins(slice_from_str(endpoint), "https://")) {
         return err_set(why, SHOAL_EINVAL, "AWS_ENDPOINT_URL must begin with https:// or http://");
     }
     if (endpoint == NULL && bucket_len > ending_len &&
-        starts_with(place + bucket_len - ending_len, DIRECTORY_BUCKET_ENDING)) {
+        slice_begins(slice_from_str(place + bucket_len - ending_len), DIRECTORY_BUCKET_ENDING)) {
         return err_set(why, SHOAL_EINVAL,
                        "directory buckets are not supported; take a general purpose bucket");
     }

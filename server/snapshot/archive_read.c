@@ -6,6 +6,7 @@
 #include "base/hash.h"
 #include "base/json/json_members.h"
 #include "base/mem.h"
+#include "base/scan.h"
 #include "query/collection.h"
 #include "server/catalog/catalog.h"
 #include "server/catalog/catalog_command.h"
@@ -157,20 +158,6 @@ static bool get_list(struct json_value v, const char *key, size_t max, struct js
     return *len >= 1 && *len <= max;
 }
 
-static bool parse_hex(struct slice text, uint64_t *out)
-{
-    *out = 0;
-    for (size_t i = 0; i < text.len; i++) {
-        const char c = text.data[i];
-        const bool digit = c >= '0' && c <= '9';
-        if (!digit && !(c >= 'a' && c <= 'f')) {
-            return false;
-        }
-        *out = *out << 4 | (uint64_t)(digit ? c - '0' : c - 'a' + 10);
-    }
-    return text.len == 16;
-}
-
 /* The number at the end of "c0/s1/segment-7"; 0: the state. */
 static uint64_t segment_of(const char *name)
 {
@@ -210,7 +197,7 @@ static enum shoal_err take_member(struct archive *a, struct json_value v, size_t
         bytes != e->bytes) {
         return misfit(why, "a member has another name or length");
     }
-    if (!json_get_string(v, "xxh3", &checksum) || !parse_hex(checksum, &to->checksums[i])) {
+    if (!json_get_string(v, "xxh3", &checksum) || !hex_read_u64(checksum, &to->checksums[i])) {
         return misfit(why, "a member's checksum is none");
     }
     to->members[i] = (struct snapshot_member){ .segment = segment, .bytes = bytes };

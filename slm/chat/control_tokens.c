@@ -4,6 +4,7 @@
 #include "base/hash.h"
 #include "base/mem.h"
 #include "base/order.h"
+#include "base/scan.h"
 #include "base/utf8.h"
 
 #include <stdlib.h>
@@ -14,11 +15,6 @@
 #define HIDDEN_LEAD 0xF4U
 #define HIDDEN_THIRD 0xB8U
 #define TEXT_BYTES_MAX (64u << 20)
-
-static bool is_blank(char c)
-{
-    return c == ' ' || (c >= '\t' && c <= '\r');
-}
 
 static bool is_letter_or_digit(char c)
 {
@@ -48,7 +44,7 @@ static bool read_token(const struct llama_vocab *vocab, llama_token token, bool 
     }
     const struct slice text = slice_from_str(llama_vocab_get_text(vocab, token));
     *out = (struct control_token){ text, token, attributes };
-    return text.len > 1 && !is_letter_or_digit(text.data[0]) && !is_blank(text.data[0]) &&
+    return text.len > 1 && !is_letter_or_digit(text.data[0]) && !char_is_space(text.data[0]) &&
            (!is_word || (name_of(text).len > 0 && source.len > 0 &&
                          memmem(source.data, source.len, text.data, text.len) != NULL));
 }
@@ -59,7 +55,7 @@ static void add_token(struct control_tokens *c, const struct control_token *t)
     const unsigned char first = (unsigned char)t->text.data[0];
     const size_t last = utf8_cut(t->text, t->text.len - 1);
     c->begins[first] = c->is_hidden[first] = true;
-    if (!is_letter_or_digit(t->text.data[last]) && !is_blank(t->text.data[last])) {
+    if (!is_letter_or_digit(t->text.data[last]) && !char_is_space(t->text.data[last])) {
         c->is_hidden[(unsigned char)t->text.data[last]] = true;
     }
     c->names[c->len] = hash64(name.data, name.len);
@@ -226,14 +222,14 @@ static size_t write_control(struct token_writer *w, const struct control_token *
 {
     size_t taken = t->text.len;
     while ((t->attributes & LLAMA_TOKEN_ATTR_LSTRIP) != 0 && w->plain.len > 0 &&
-           is_blank(w->plain.data[w->plain.len - 1])) {
+           char_is_space(w->plain.data[w->plain.len - 1])) {
         w->plain.len--;
     }
     flush(w);
     w->rc = w->rc == SHOAL_OK ? append(w->to, &t->token, 1) : w->rc;
     w->goes_on = false;
     while ((t->attributes & LLAMA_TOKEN_ATTR_RSTRIP) != 0 && at + taken < end &&
-           is_blank(at[taken])) {
+           char_is_space(at[taken])) {
         taken++;
     }
     return taken;

@@ -25,11 +25,6 @@
     "\"parameters\": {\"type\": \"object\", \"required\": [\"city\"], \"properties\": {\"city\": " \
     "{\"type\": \"string\", \"description\": \"Where.\", \"enum\": [\"" PROBE_VALUE "\"]}}}}}]"
 
-static bool contains(struct slice text, const char *part)
-{
-    return text.len > 0 && memmem(text.data, text.len, part, strlen(part)) != NULL;
-}
-
 /* llama.cpp makes a grammar for bare calls only where one is required. */
 static void probe_calls(struct chat_template *t)
 {
@@ -43,14 +38,15 @@ static void probe_calls(struct chat_template *t)
             return;
         }
         const struct layout_facts *facts = llama_common__facts(layout);
-        if (contains(facts->prompt, PROBE_VALUE) || contains(facts->prompt, "weather")) {
-            if (facts->is_lazy && contains(facts->grammar, "weather")) {
+        if (slice_contains(facts->prompt, PROBE_VALUE) ||
+            slice_contains(facts->prompt, "weather")) {
+            if (facts->is_lazy && slice_contains(facts->grammar, "weather")) {
                 t->calls = CALLS_MARKED;
-            } else if (contains(facts->grammar, "\ntool-call ::= ")) {
+            } else if (slice_contains(facts->grammar, "\ntool-call ::= ")) {
                 t->calls = CALLS_BARE;
             }
         }
-        t->has_tagged_arguments = !contains(facts->grammar, PROBE_VALUE);
+        t->has_tagged_arguments = !slice_contains(facts->grammar, PROBE_VALUE);
         llama_common__free(layout);
     }
 }
@@ -65,7 +61,7 @@ static enum shoal_err probe(const struct llama_model *model, struct slice source
     if (rc == SHOAL_OK) {
         rc = llama_common__apply(out->jinja, &request, &layout, why);
     }
-    if (rc == SHOAL_OK && !contains(llama_common__facts(layout)->prompt, PROBE_TEXT)) {
+    if (rc == SHOAL_OK && !slice_contains(llama_common__facts(layout)->prompt, PROBE_TEXT)) {
         rc = err_set(why, SHOAL_EINVAL, "it leaves out the user's message");
     }
     llama_common__free(layout);

@@ -1,9 +1,8 @@
 #include "slm/hub/tokenizer_files.h"
 
 #include "base/disk.h"
+#include "base/scan.h"
 #include "slm/hub/given.h"
-
-#include <string.h>
 
 #define FILE_BYTES_MAX (64u << 20)
 
@@ -12,16 +11,10 @@ static void put_merges(struct json_writer *w, struct slice text)
 {
     static const char version[] = "#version";
     json_begin_array(w);
-    while (text.len > 0) {
-        const char *end = memchr(text.data, '\n', text.len);
-        const size_t len = end == NULL ? text.len : (size_t)(end - text.data);
-        const size_t own = len > 0 && text.data[len - 1] == '\r' ? len - 1 : len;
-        if (own > 0 &&
-            (own < strlen(version) || memcmp(text.data, version, strlen(version)) != 0)) {
-            json_put_string(w, slice_make(text.data, own));
+    for (struct text_lines l = lines_of(text); lines_next(&l);) {
+        if (l.line.len > 0 && !slice_begins(l.line, version)) {
+            json_put_string(w, l.line);
         }
-        const size_t used = end == NULL ? len : len + 1;
-        text = slice_make(text.data + used, text.len - used);
     }
     json_end_array(w);
 }

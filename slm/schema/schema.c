@@ -239,11 +239,6 @@ static void print_nodes(struct schema_compiler *c, const struct schema_node *roo
 
 /* --- the calls -------------------------------------------------------------------------------- */
 
-static bool contains(struct slice text, const char *part)
-{
-    return text.len > 0 && memmem(text.data, text.len, part, strlen(part)) != NULL;
-}
-
 /* Looks through the whole document for what would be misread. Below a schema with an id of its own,
  * a pointer does not begin at the root. */
 static void check_document(struct schema_compiler *c, struct json_value v, bool is_root,
@@ -257,12 +252,13 @@ static void check_document(struct schema_compiler *c, struct json_value v, bool 
     if (has_own_id && json_get_string(v, "$ref", &text)) {
         schema__cannot_keep(c, "$ref", "it stands below a schema with an id of its own");
     }
-    if ((json_string(v, &text) && contains(text, PLACEHOLDER)) ||
-        (json_i64(v, &number) && contains(slice_decimal((uint64_t)number, room), PLACEHOLDER))) {
+    if ((json_string(v, &text) && slice_contains(text, PLACEHOLDER)) ||
+        (json_i64(v, &number) &&
+         slice_contains(slice_decimal((uint64_t)number, room), PLACEHOLDER))) {
         schema__fail(c, NULL, "the digits " PLACEHOLDER " are reserved");
     }
     for (struct json_iter it = json_iter(v); json_next(&it, &text, &member);) {
-        if (contains(text, PLACEHOLDER)) {
+        if (slice_contains(text, PLACEHOLDER)) {
             schema__fail(c, NULL, "the digits " PLACEHOLDER " are reserved");
         }
         check_document(c, member, false, has_own_id);
@@ -275,8 +271,8 @@ static void narrow_document(struct schema_compiler *c, struct json_value documen
     const struct slice draft = json_string_or(document, "$schema", "");
     c->root = document;
     c->is_strict = use != SCHEMA_OF_TOOL;
-    c->ignores_const = contains(draft, "draft-04") || contains(draft, "draft-03");
-    c->ignores_beside = contains(draft, "draft-0");
+    c->ignores_const = slice_contains(draft, "draft-04") || slice_contains(draft, "draft-03");
+    c->ignores_beside = slice_contains(draft, "draft-0");
     c->memos = NULL;
     c->property = (struct slice){ NULL, 0 };
     c->rc = SHOAL_OK;
@@ -342,20 +338,15 @@ static void put_line(struct slice line, struct buf *out)
     (void)buf_append(out, at, (size_t)(end - at));
 }
 
-static bool begins_with(struct slice text, const char *part)
-{
-    return text.len >= strlen(part) && memcmp(text.data, part, strlen(part)) == 0;
-}
-
 void schema__complete(const struct schema_compiler *c, struct slice grammar, struct buf *out)
 {
     for (size_t at = 0; at < grammar.len;) {
         const char *newline = memchr(grammar.data + at, '\n', grammar.len - at);
         const size_t end = newline == NULL ? grammar.len : (size_t)(newline + 1 - grammar.data);
         const struct slice line = slice_make(grammar.data + at, end - at);
-        if (begins_with(line, "char ::= ")) {
+        if (slice_begins(line, "char ::= ")) {
             (void)buf_append_str(out, "char ::= leaf-char\n");
-        } else if (begins_with(line, "number ::= ")) {
+        } else if (slice_begins(line, "number ::= ")) {
             (void)buf_append_str(out, "number ::= leaf-number\n");
         } else {
             put_line(line, out);

@@ -20,15 +20,11 @@ void html__clean_words(struct html_walk *w, struct slice rest)
 {
     w->line.len = 0;
     while (rest.len > 0) {
-        const char *stop = memchr(rest.data, BREAK, rest.len);
-        size_t len = stop == NULL ? rest.len : (size_t)(stop - rest.data);
         size_t line = w->line.len;
         buf_append_str(&w->line, line > 0 ? "\n" : "");
         size_t begin = w->line.len;
-        clean_line(slice_make(rest.data, len), &w->line);
+        clean_line(line_take(&rest, BREAK), &w->line);
         w->line.len = w->line.len > begin ? w->line.len : line;
-        len += stop != NULL;
-        rest = slice_make(rest.data + len, rest.len - len);
     }
 }
 

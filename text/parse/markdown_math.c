@@ -11,12 +11,6 @@
 
 #define FORMULA_BYTES_MAX 4000
 
-static bool begins_with(struct slice s, size_t at, const char *prefix)
-{
-    size_t len = strlen(prefix);
-    return s.len - at >= len && memcmp(s.data + at, prefix, len) == 0;
-}
-
 static size_t next_line(struct slice s, size_t at)
 {
     const size_t end = line_end(s, at);
@@ -33,8 +27,8 @@ static size_t code_end(struct slice s, size_t at)
     if (fence == at + 4 || (at < s.len && s.data[at] == '\t')) {
         return next_line(s, at);
     }
-    const char *marks = begins_with(s, fence, "```") ? "```" : "~~~";
-    if (!begins_with(s, fence, marks)) {
+    const char *marks = slice_begins(line_from(s, fence), "```") ? "```" : "~~~";
+    if (!slice_begins(line_from(s, fence), marks)) {
         return at;
     }
     for (at = next_line(s, at); at < s.len; at = next_line(s, at)) {
@@ -42,7 +36,7 @@ static size_t code_end(struct slice s, size_t at)
         while (inner < s.len && s.data[inner] == ' ') {
             inner++;
         }
-        if (begins_with(s, inner, marks)) {
+        if (slice_begins(line_from(s, inner), marks)) {
             return next_line(s, at);
         }
     }
@@ -79,7 +73,7 @@ static const char *const signs[][2] = {
 /* Does the formula from `begin` on, behind its sign, end with the sign at `at`? */
 static bool is_closed(struct slice s, size_t begin, size_t at, const char *sign)
 {
-    if (at == begin || !begins_with(s, at, sign)) {
+    if (at == begin || !slice_begins(line_from(s, at), sign)) {
         return false;
     }
     bool before_digit = at + 1 < s.len && s.data[at + 1] >= '0' && s.data[at + 1] <= '9';
@@ -92,7 +86,7 @@ static bool is_closed(struct slice s, size_t begin, size_t at, const char *sign)
 static size_t formula_end(struct slice s, size_t at, bool is_in_row, size_t none[SIGNS])
 {
     size_t k = 0;
-    while (k < SIGNS && !begins_with(s, at, signs[k][0])) {
+    while (k < SIGNS && !slice_begins(line_from(s, at), signs[k][0])) {
         k++;
     }
     if (k == SIGNS || at < none[k]) {
@@ -105,8 +99,8 @@ static size_t formula_end(struct slice s, size_t at, bool is_in_row, size_t none
     }
     size_t i = begin;
     const char *border = is_in_row && begin == at + 1 ? " |" : "`"; /* "$M | US$" are two cells. */
-    while (i < last && s.data[i] != '`' && !begins_with(s, i, "\n\n") &&
-           !begins_with(s, i, border)) {
+    while (i < last && s.data[i] != '`' && !slice_begins(line_from(s, i), "\n\n") &&
+           !slice_begins(line_from(s, i), border)) {
         if (is_closed(s, begin, i, signs[k][1])) {
             return i + strlen(signs[k][1]);
         }

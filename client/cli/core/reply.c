@@ -14,12 +14,9 @@
 static bool find(struct json_value v, struct slice path, struct json_value *out)
 {
     while (path.len > 0) {
-        const char *dot = memchr(path.data, '.', path.len);
-        const size_t len = dot == NULL ? path.len : (size_t)(dot - path.data);
-        if (!json_get_slice(v, slice_make(path.data, len), &v)) {
+        if (!json_get_slice(v, line_take(&path, '.'), &v)) {
             return false;
         }
-        path = line_from(path, len + 1);
     }
     *out = v;
     return true;

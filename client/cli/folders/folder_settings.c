@@ -26,11 +26,6 @@
 
 /* --- variables -------------------------------------------------------------------------------- */
 
-static bool begins(const char *text, const char *prefix)
-{
-    return strncmp(text, prefix, strlen(prefix)) == 0;
-}
-
 /* These say where a server is and who may reach it. They are meant for the user's own shoald. */
 static bool is_fixed(const char *variable)
 {
@@ -38,8 +33,10 @@ static bool is_fixed(const char *variable)
         "DATA=",         "ROLES=",   "NAME=",      "HTTP=",    "NNG=",  "ADVERTISE=", "JOIN=",
         "SOURCE_ROOTS=", "API_KEY=", "READ_ONLY_", "CLUSTER_", "OIDC_", "TLS_"
     };
-    for (size_t i = 0; begins(variable, "SHOALD_") && i < sizeof(names) / sizeof(names[0]); i++) {
-        if (begins(variable + strlen("SHOALD_"), names[i])) {
+    for (size_t i = 0;
+         slice_begins(slice_from_str(variable), "SHOALD_") && i < sizeof(names) / sizeof(names[0]);
+         i++) {
+        if (slice_begins(slice_from_str(variable + strlen("SHOALD_")), names[i])) {
             return true;
         }
     }
@@ -59,8 +56,9 @@ static bool is_provider_key(char *const *environment, const char *variable)
 
 static bool may_name_providers(const char *variable)
 {
-    return begins(variable, "SHOALD_PROVIDER=") || begins(variable, "SHOALD_CONVERTER=") ||
-           begins(variable, "SHOALD_CONFIG=");
+    return slice_begins(slice_from_str(variable), "SHOALD_PROVIDER=") ||
+           slice_begins(slice_from_str(variable), "SHOALD_CONVERTER=") ||
+           slice_begins(slice_from_str(variable), "SHOALD_CONFIG=");
 }
 
 /* Returns the letter of the variable's entry, or NUL if it is no setting. */
@@ -69,17 +67,20 @@ static char letter_of(char *const *environment, const char *variable)
     if (may_name_providers(variable) || is_provider_key(environment, variable)) {
         return ENTRY_PROVIDER;
     }
-    if (begins(variable, "SHOALD_MODEL=") || begins(variable, "SHOALD_MODELS=") ||
-        begins(variable, "SHOALD_MODEL_KEYS=") || begins(variable, "SHOALD_DOCUMENT_EMBEDDER=")) {
+    if (slice_begins(slice_from_str(variable), "SHOALD_MODEL=") ||
+        slice_begins(slice_from_str(variable), "SHOALD_MODELS=") ||
+        slice_begins(slice_from_str(variable), "SHOALD_MODEL_KEYS=") ||
+        slice_begins(slice_from_str(variable), "SHOALD_DOCUMENT_EMBEDDER=")) {
         return ENTRY_MODEL;
     }
-    if (begins(variable, "HF_HUB_OFFLINE=") || begins(variable, "HF_ENDPOINT=") ||
-        begins(variable, "HF_TOKEN=")) {
+    if (slice_begins(slice_from_str(variable), "HF_HUB_OFFLINE=") ||
+        slice_begins(slice_from_str(variable), "HF_ENDPOINT=") ||
+        slice_begins(slice_from_str(variable), "HF_TOKEN=")) {
         return ENTRY_HUB;
     }
-    return (begins(variable, "SHOALD_") && !is_fixed(variable)) ||
-                   begins(variable, "SHOAL_EXTRACT=") ||
-                   begins(variable, SETTING_LARGER_MODEL_VARIABLE "=")
+    return (slice_begins(slice_from_str(variable), "SHOALD_") && !is_fixed(variable)) ||
+                   slice_begins(slice_from_str(variable), "SHOAL_EXTRACT=") ||
+                   slice_begins(slice_from_str(variable), SETTING_LARGER_MODEL_VARIABLE "=")
                ? ENTRY_TUNING
                : '\0';
 }
@@ -89,10 +90,11 @@ static uint64_t hash_setting(const char *variable, size_t name_len)
 {
     char path[PATH_MAX];
     struct stat st;
-    const bool is_config = begins(variable, "SHOALD_CONFIG=");
+    const bool is_config = slice_begins(slice_from_str(variable), "SHOALD_CONFIG=");
     const char *value = variable + name_len + (variable[name_len] == '=');
     uint64_t seed = hash64(variable, name_len);
-    if ((is_config || begins(variable, "SHOALD_MODEL")) && realpath(value, path) != NULL) {
+    if ((is_config || slice_begins(slice_from_str(variable), "SHOALD_MODEL")) &&
+        realpath(value, path) != NULL) {
         value = path;
         seed += is_config && stat(path, &st) == 0 ? (uint64_t)files_changed_ns(&st) : 0;
     }
@@ -156,7 +158,7 @@ char **folder_settings_environment(const struct folder_settings *s, char *const 
     for (char **e = environment; *e != NULL; e++) {
         if (is_fixed(*e) && !is_bare) {
             cli_notef("%.*s does not apply to folders", (int)strcspn(*e, "="), *e);
-        } else if (!is_bare || !begins(*e, "SHOALD_")) {
+        } else if (!is_bare || !slice_begins(slice_from_str(*e), "SHOALD_")) {
             list[len++] = *e;
         }
     }
@@ -252,7 +254,7 @@ enum shoal_err folder_settings_load(const char *program, struct folder_settings 
         if (letter != '\0') {
             add_entry(&out->record, letter, hash_setting(*e, len), slice_make(*e, len));
         }
-        if (begins(*e, "SHOALD_CONFIG=")) {
+        if (slice_begins(slice_from_str(*e), "SHOALD_CONFIG=")) {
             add_file(&out->record, *e + len + 1, "");
         }
     }
@@ -314,7 +316,7 @@ bool folder_settings_are_outdated(struct slice record)
             char now[HASH_LEN + 1];
             (void)snprintf(now, sizeof(now), "%0*" PRIx64, HASH_LEN,
                            hash_file(entry + ENTRY_NAME_AT));
-            if (!begins(entry + 1, now)) {
+            if (!slice_begins(slice_from_str(entry + 1), now)) {
                 return true;
             }
         }

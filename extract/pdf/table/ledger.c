@@ -39,21 +39,12 @@ static bool read_amount(struct slice text, enum decimal_mark mark, struct quanti
            !number_names_total(out->currency);
 }
 
-static struct slice take_word(struct slice *text)
-{
-    const char *blank = memchr(text->data, ' ', text->len);
-    const size_t len = blank == NULL ? text->len : (size_t)(blank - text->data);
-    const struct slice word = slice_make(text->data, len);
-    *text = line_from(*text, len + (blank != NULL));
-    return word;
-}
-
 void printed_amounts__add(struct printed_amounts *p, struct slice text, uint32_t key)
 {
     struct quantity q;
     for (bool is_last = false; !is_last && text.len > 0;) {
         is_last = read_amount(text, DECIMAL_UNKNOWN, &q); /* as "1 200,50" is */
-        if (is_last || read_amount(take_word(&text), DECIMAL_UNKNOWN, &q)) {
+        if (is_last || read_amount(line_take(&text, ' '), DECIMAL_UNKNOWN, &q)) {
             p->list[p->count++ % PRINTED_MAX] = (struct printed_amount){ q.value, q.decimals, key };
         }
     }
@@ -258,7 +249,7 @@ bool ledger__add_line(struct ledger *l, struct slice text)
     struct quantity q;
     struct slice rest = text;
     while (rest.len > 0 && !read_amount(rest, l->mark, &q)) {
-        (void)take_word(&rest);
+        (void)line_take(&rest, ' ');
     }
     if (rest.len == 0 || q.value == 0 || l->open == 0 || l->mismatch != MISMATCH_NONE) {
         return false;

@@ -1,5 +1,7 @@
 #include "server/front/http/http_coding.h"
 
+#include "base/scan.h"
+
 #include <assert.h>
 #include <libdeflate.h>
 #include <string.h>
@@ -45,11 +47,6 @@ static struct slice take_part(struct slice *rest, char at)
     return trim(part);
 }
 
-static bool is_word(struct slice s, const char *word)
-{
-    return s.len == strlen(word) && strncasecmp(s.data, word, s.len) == 0;
-}
-
 /* A weight of zero, "q=0.000", is a refusal; others only rank. */
 static bool is_refusal(struct slice parameter)
 {
@@ -76,10 +73,10 @@ enum http_coding http_coding_asked(const struct http_request *req)
         if (is_refusal(trim(item))) {
             continue;
         }
-        if (is_word(name, "zstd")) {
+        if (line_is(name, "zstd")) {
             return HTTP_CODING_ZSTD;
         }
-        if (is_word(name, "gzip") || is_word(name, "x-gzip")) {
+        if (line_is(name, "gzip") || line_is(name, "x-gzip")) {
             asked = HTTP_CODING_GZIP;
         }
     }
@@ -89,11 +86,11 @@ enum http_coding http_coding_asked(const struct http_request *req)
 enum http_coding http_coding_of_body(const struct http_request *req)
 {
     struct slice name;
-    if (!http_request_field(req, "Content-Encoding", &name) || is_word(name, "identity")) {
+    if (!http_request_field(req, "Content-Encoding", &name) || line_is(name, "identity")) {
         return HTTP_CODING_NONE;
     }
-    return is_word(name, "gzip") || is_word(name, "x-gzip") ? HTTP_CODING_GZIP
-           : is_word(name, "zstd")                          ? HTTP_CODING_ZSTD
+    return line_is(name, "gzip") || line_is(name, "x-gzip") ? HTTP_CODING_GZIP
+           : line_is(name, "zstd")                          ? HTTP_CODING_ZSTD
                                                             : HTTP_CODING_UNKNOWN;
 }
 

@@ -1,6 +1,7 @@
 #include "server/front/http/http_request.h"
 
 #include "base/percent.h"
+#include "base/scan.h"
 
 #include <assert.h>
 #include <strings.h>
@@ -135,14 +136,9 @@ enum shoal_err http_request_set_target(struct http_request *req, struct slice ta
 
 /* --- fields --------------------------------------------------------------------------------- */
 
-static bool same_name(struct slice a, const char *b)
-{
-    return a.len == strlen(b) && strncasecmp(a.data, b, a.len) == 0;
-}
-
 bool http_field_is(const struct http_field *field, const char *name)
 {
-    return same_name(field->name, name);
+    return line_is(field->name, name);
 }
 
 bool http_request_field(const struct http_request *req, const char *name, struct slice *out)
@@ -197,10 +193,10 @@ enum shoal_err http_request_plan_body(const struct http_request *req, struct htt
                            "a header field's name holds a character that is "
                            "not allowed");
         }
-        const struct slice **seen = same_name(f->name, "content-length")      ? &length
-                                    : same_name(f->name, "transfer-encoding") ? &coding
-                                    : same_name(f->name, "host")              ? &host
-                                                                              : NULL;
+        const struct slice **seen = line_is(f->name, "content-length")      ? &length
+                                    : line_is(f->name, "transfer-encoding") ? &coding
+                                    : line_is(f->name, "host")              ? &host
+                                                                            : NULL;
         if (seen != NULL && *seen != NULL) {
             return err_set(why, SHOAL_EPARSE, "the header field %.*s is given twice",
                            (int)f->name.len, f->name.data);
@@ -214,7 +210,7 @@ enum shoal_err http_request_plan_body(const struct http_request *req, struct htt
                        "Content-Length and Transfer-Encoding exclude each "
                        "other");
     }
-    if (coding != NULL && !same_name(*coding, "chunked")) {
+    if (coding != NULL && !line_is(*coding, "chunked")) {
         return err_set(why, SHOAL_EPARSE, "the only transfer coding understood is \"chunked\"");
     }
     out->chunked = coding != NULL;

@@ -4,6 +4,7 @@
  * No history is kept: "completed" is empty where it is asked for. How much was built is in the
  * metrics. */
 #include "base/json/json_view.h"
+#include "base/scan.h"
 #include "base/scope.h"
 #include "query/segments.h"
 #include "server/front/http/call.h"
@@ -21,24 +22,13 @@ struct optimizations {
     uint64_t queued_tasks, queued_segments, queued_points, idle_segments;
 };
 
-static struct slice without_spaces(struct slice s)
-{
-    while (s.len > 0 && s.data[0] == ' ') {
-        s = slice_make(s.data + 1, s.len - 1);
-    }
-    while (s.len > 0 && s.data[s.len - 1] == ' ') {
-        s.len--;
-    }
-    return s;
-}
-
 static enum shoal_err take_names(struct rest_call *call, struct optimizations *out)
 {
     struct slice rest = call->base.options.with;
     while (rest.len > 0) {
         const char *comma = memchr(rest.data, ',', rest.len);
         const size_t len = comma == NULL ? rest.len : (size_t)(comma - rest.data);
-        const struct slice name = without_spaces(slice_make(rest.data, len));
+        const struct slice name = line_strip(slice_make(rest.data, len), " ");
         if (slice_is(name, "queued")) {
             out->with_queued = true;
         } else if (slice_is(name, "idle_segments")) {
