@@ -93,6 +93,17 @@ enum shoal_err digest_file(FILE *file, char out[DIGEST_HEX_LEN + 1], struct errb
     return SHOAL_OK;
 }
 
+enum shoal_err digest_path(const char *path, char out[DIGEST_HEX_LEN + 1], struct errbuf *why)
+{
+    FILE *file = fopen(path, "rbe");
+    if (file == NULL) {
+        return err_errno(why, errno, "%s", path);
+    }
+    const enum shoal_err rc = digest_file(file, out, why);
+    (void)fclose(file);
+    return rc;
+}
+
 bool digest_is_hex(const char *s)
 {
     size_t n = 0;

@@ -36,6 +36,9 @@ void digest_keyed(struct slice key, struct slice data, uint8_t out[DIGEST_LEN]);
 /* Hashes from the file's present position to its end. Blocks. SHOAL_EIO. */
 SHOAL_MUST_CHECK enum shoal_err digest_file(FILE *file, char out[DIGEST_HEX_LEN + 1],
                                             struct errbuf *why);
+/* Hashes the whole file at `path`. Blocks. SHOAL_ENOTFOUND, SHOAL_EIO. */
+SHOAL_MUST_CHECK enum shoal_err digest_path(const char *path, char out[DIGEST_HEX_LEN + 1],
+                                            struct errbuf *why);
 /* 64 hex digits and nothing else. */
 bool digest_is_hex(const char *s);
 

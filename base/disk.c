@@ -8,6 +8,7 @@
 #include <fcntl.h>
 #include <limits.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
@@ -43,6 +44,22 @@ enum shoal_err disk_join(char *out, size_t out_len, const char *dir, const char 
     const char *slash = dir_len > 0 && dir[dir_len - 1] == '/' ? "" : "/";
     int n = snprintf(out, out_len, "%s%s%s", dir, slash, name);
     return n >= 0 && (size_t)n < out_len ? SHOAL_OK : SHOAL_ETOOBIG;
+}
+
+enum shoal_err disk_data_path(const char *name, char out[DISK_PATH_MAX], struct errbuf *why)
+{
+    const char *data = getenv("XDG_DATA_HOME");
+    const char *home = getenv("HOME");
+    int len = DISK_PATH_MAX;
+    if (data != NULL && data[0] == '/') {
+        len = snprintf(out, DISK_PATH_MAX, "%s/shoal/%s", data, name);
+    } else if (home != NULL && home[0] == '/') {
+        len = snprintf(out, DISK_PATH_MAX, "%s/.local/share/shoal/%s", home, name);
+    }
+    return len < DISK_PATH_MAX
+               ? SHOAL_OK
+               : err_set(why, SHOAL_ENOTFOUND,
+                         "there is no place for %s: set HOME or XDG_DATA_HOME", name);
 }
 
 /* Opens, syncs, closes: for files and for directories. */
@@ -184,19 +201,39 @@ static enum shoal_err real_remove_file(void *arg, const char *path, struct errbu
     return unlink(path) == 0 ? SHOAL_OK : err_errno(why, errno, "cannot remove %s", path);
 }
 
+int disk_write_all(int fd, struct slice bytes, uint64_t offset)
+{
+    for (size_t at = 0; at < bytes.len;) {
+        const ssize_t n = offset == DISK_AT_POSITION
+                              ? write(fd, bytes.data + at, bytes.len - at)
+                              : pwrite(fd, bytes.data + at, bytes.len - at, (off_t)(offset + at));
+        if (n == 0 || (n < 0 && errno != EINTR)) {
+            return n == 0 ? ENOSPC : errno;
+        }
+        at += n < 0 ? 0 : (size_t)n;
+    }
+    return 0;
+}
+
+int disk_read_all(int fd, void *to, size_t len, uint64_t *offset)
+{
+    for (const uint64_t begin = *offset; *offset - begin < len;) {
+        const size_t at = (size_t)(*offset - begin);
+        const ssize_t n = pread(fd, (char *)to + at, len - at, (off_t)*offset);
+        if (n == 0 || (n < 0 && errno != EINTR)) {
+            return n == 0 ? -1 : errno;
+        }
+        *offset += n < 0 ? 0 : (uint64_t)n;
+    }
+    return 0;
+}
+
 static enum shoal_err write_all(int fd, const char *path, const char *data, size_t len,
                                 struct errbuf *why)
 {
-    while (len > 0) {
-        ssize_t n = write(fd, data, len);
-        if (n < 0 && errno == EINTR) {
-            continue;
-        }
-        if (n <= 0) {
-            return err_errno(why, n == 0 ? ENOSPC : errno, "cannot write %s", path);
-        }
-        data += n;
-        len -= (size_t)n;
+    const int error = disk_write_all(fd, slice_make(data, len), DISK_AT_POSITION);
+    if (error != 0) {
+        return err_errno(why, error, "cannot write %s", path);
     }
     return fsync(fd) == 0 ? SHOAL_OK : err_errno(why, errno, "cannot sync %s", path);
 }

@@ -62,6 +62,20 @@ const struct disk *disk_shared(void);
  * and to nobody else, which is how an operator shares it on purpose. */
 void disk_restrict(const char *path);
 
+/* Gives the path of `name` in ~/.local/share/shoal, or where XDG_DATA_HOME says. SHOAL_ENOTFOUND
+ * when there is no home. */
+SHOAL_MUST_CHECK enum shoal_err disk_data_path(const char *name, char out[DISK_PATH_MAX],
+                                               struct errbuf *why);
+
+#define DISK_AT_POSITION UINT64_MAX /* as an offset: the descriptor's own position */
+
+/* Writes all bytes at `offset`, also after signals and short writes. Returns 0 or an errno value.
+ */
+int disk_write_all(int fd, struct slice bytes, uint64_t offset);
+/* Reads `len` bytes at *offset, and advances *offset by what was read. Returns 0, an errno value,
+ * or -1 if the file ends before that. */
+int disk_read_all(int fd, void *to, size_t len, uint64_t *offset);
+
 /* Joins with one '/'. SHOAL_ETOOBIG when it does not fit. */
 enum shoal_err disk_join(char *out, size_t out_len, const char *dir, const char *name);
 

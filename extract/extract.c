@@ -3,6 +3,7 @@
 #include "extract/extract.h"
 
 #include "base/buf.h"
+#include "base/disk.h"
 #include "base/scan.h"
 #include "extract/child.h"
 #include "extract/pipe.h"
@@ -298,15 +299,11 @@ enum shoal_err extract_open_bytes(struct slice bytes, int *fd, struct errbuf *wh
     if (*fd < 0) {
         return err_errno(why, errno, "cannot hold the file");
     }
-    for (size_t at = 0; at < bytes.len;) {
-        const ssize_t n = pwrite(*fd, bytes.data + at, bytes.len - at, (off_t)at);
-        if (n < 0 && errno != EINTR) {
-            const enum shoal_err rc = err_errno(why, errno, "cannot hold the file");
-            (void)close(*fd);
-            *fd = -1;
-            return rc;
-        }
-        at += n < 0 ? 0 : (size_t)n;
+    const int error = disk_write_all(*fd, bytes, 0);
+    if (error != 0) {
+        (void)close(*fd);
+        *fd = -1;
+        return err_errno(why, error, "cannot hold the file");
     }
     return SHOAL_OK;
 }

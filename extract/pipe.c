@@ -1,5 +1,6 @@
 #include "extract/pipe.h"
 
+#include "base/disk.h"
 #include "text/document.h"
 
 #include <assert.h>
@@ -29,17 +30,8 @@ const char *pipe__type(uint32_t number)
 
 enum shoal_err pipe__write_bytes(int fd, struct slice bytes, struct errbuf *why)
 {
-    while (bytes.len > 0) {
-        ssize_t n = write(fd, bytes.data, bytes.len);
-        if (n < 0 && errno == EINTR) {
-            continue;
-        }
-        if (n < 0) {
-            return err_errno(why, errno, "cannot write the text");
-        }
-        bytes = slice_make(bytes.data + n, bytes.len - (size_t)n);
-    }
-    return SHOAL_OK;
+    const int error = disk_write_all(fd, bytes, DISK_AT_POSITION);
+    return error == 0 ? SHOAL_OK : err_errno(why, error, "cannot write the text");
 }
 
 enum shoal_err pipe__write(int fd, struct pipe_head head, struct slice bytes, struct errbuf *why)

@@ -105,19 +105,8 @@ static enum shoal_err write_piece(const char *path, uint64_t offset, struct slic
     if (fd < 0) {
         return err_errno(why, errno, "cannot open %s", path);
     }
-    enum shoal_err rc = SHOAL_OK;
-    while (bytes.len > 0) {
-        const ssize_t n = pwrite(fd, bytes.data, bytes.len, (off_t)offset);
-        if (n < 0 && errno == EINTR) {
-            continue;
-        }
-        if (n <= 0) {
-            rc = err_errno(why, n == 0 ? ENOSPC : errno, "cannot write %s", path);
-            break;
-        }
-        bytes = slice_make(bytes.data + n, bytes.len - (size_t)n);
-        offset += (uint64_t)n;
-    }
+    const int error = disk_write_all(fd, bytes, offset);
+    enum shoal_err rc = error == 0 ? SHOAL_OK : err_errno(why, error, "cannot write %s", path);
     if (close(fd) != 0 && rc == SHOAL_OK) {
         rc = err_errno(why, errno, "cannot write %s", path);
     }
@@ -154,7 +143,6 @@ static enum shoal_err read_piece(void *arg, size_t member, uint64_t offset, void
 {
     struct piece_source *s = arg;
     char path[DISK_PATH_MAX];
-    char *at = buf;
     TRY(piece_path(s->r, s->shard, member, path, why));
     if (s->fd < 0 || s->member != member) {
         if (s->fd >= 0) {
@@ -166,20 +154,11 @@ static enum shoal_err read_piece(void *arg, size_t member, uint64_t offset, void
             return err_errno(why, errno, "cannot open %s", path);
         }
     }
-    while (len > 0) {
-        const ssize_t n = pread(s->fd, at, len, (off_t)offset);
-        if (n < 0 && errno == EINTR) {
-            continue;
-        }
-        if (n <= 0) {
-            return n < 0 ? err_errno(why, errno, "cannot read %s", path)
-                         : err_set(why, SHOAL_ECORRUPT, "not all of a member has come");
-        }
-        at += n;
-        len -= (size_t)n;
-        offset += (uint64_t)n;
+    const int error = disk_read_all(s->fd, buf, len, &offset);
+    if (error < 0) {
+        return err_set(why, SHOAL_ECORRUPT, "not all of a member has come");
     }
-    return SHOAL_OK;
+    return error == 0 ? SHOAL_OK : err_errno(why, error, "cannot read %s", path);
 }
 
 static bool is_being_made(const struct node_restores *r, uint64_t shard)

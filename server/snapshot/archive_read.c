@@ -3,6 +3,7 @@
  * must list, in its own order and with names that follow from that order, exactly what the headers
  * say. So nothing is ever looked up by a name from the file. */
 #include "base/array.h"
+#include "base/disk.h"
 #include "base/hash.h"
 #include "base/json/json_members.h"
 #include "base/mem.h"
@@ -64,23 +65,11 @@ static enum shoal_err bad(struct errbuf *why, const char *what, uint64_t at)
 enum shoal_err archive_read(const struct archive *a, uint64_t offset, void *buf, size_t len,
                             struct errbuf *why)
 {
-    char *at = buf;
-    while (len > 0) {
-        const ssize_t n = pread(a->fd, at, len, (off_t)offset);
-        if (n < 0 && errno == EINTR) {
-            continue;
-        }
-        if (n < 0) {
-            return err_errno(why, errno, "cannot read the snapshot");
-        }
-        if (n == 0) {
-            return bad(why, "it ends too early", offset);
-        }
-        at += n;
-        len -= (size_t)n;
-        offset += (uint64_t)n;
+    const int error = disk_read_all(a->fd, buf, len, &offset);
+    if (error < 0) {
+        return bad(why, "it ends too early", offset);
     }
-    return SHOAL_OK;
+    return error == 0 ? SHOAL_OK : err_errno(why, error, "cannot read the snapshot");
 }
 
 /* --- headers ---------------------------------------------------------------------------------- */

@@ -1,3 +1,4 @@
+#include "base/disk.h"
 #include "base/hash.h"
 #include "base/json/json_body.h"
 #include "base/json/json_literal.h"
@@ -36,21 +37,10 @@ struct archive_writer {
 static enum shoal_err write_all(struct archive_writer *w, const void *data, size_t len,
                                 struct errbuf *why)
 {
-    const char *at = data;
     digest_update(&w->digest, data, len);
     w->bytes += len;
-    while (len > 0) {
-        const ssize_t n = write(w->fd, at, len);
-        if (n < 0 && errno == EINTR) {
-            continue;
-        }
-        if (n <= 0) {
-            return err_errno(why, n == 0 ? ENOSPC : errno, "cannot write %s", w->path);
-        }
-        at += n;
-        len -= (size_t)n;
-    }
-    return SHOAL_OK;
+    const int error = disk_write_all(w->fd, slice_make(data, len), DISK_AT_POSITION);
+    return error == 0 ? SHOAL_OK : err_errno(why, error, "cannot write %s", w->path);
 }
 
 static enum shoal_err put_header(struct archive_writer *w, const char *name, uint64_t bytes,

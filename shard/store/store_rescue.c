@@ -1,6 +1,7 @@
 #include "shard/store/store_rescue.h"
 
 #include "base/array.h"
+#include "base/disk.h"
 #include "base/mem.h"
 #include "shard/store/store_check.h"
 #include "shard/store/store_disk.h"
@@ -97,19 +98,7 @@ void store_rescue_close(struct store_rescue *r)
 
 static bool read_at(const struct store_rescue *r, void *to, size_t len, uint64_t at)
 {
-    uint8_t *p = to;
-    while (len > 0) {
-        const ssize_t n = pread(r->disk.fd, p, len, (off_t)at);
-        if (n <= 0 && !(n < 0 && errno == EINTR)) {
-            return false;
-        }
-        if (n > 0) {
-            p += n;
-            at += (uint64_t)n;
-            len -= (size_t)n;
-        }
-    }
-    return true;
+    return disk_read_all(r->disk.fd, to, len, &at) == 0;
 }
 
 /* False: it cannot be read, or its pages are another's by now. */

@@ -9,6 +9,7 @@
  * for that alone. One page of each level is in memory. */
 #include "shard/store/store_walk.h"
 
+#include "base/disk.h"
 #include "base/mem.h"
 
 #include <assert.h>
@@ -39,24 +40,14 @@ static enum shoal_err bad(const struct store_walk *w, uint64_t page, const char 
 
 enum shoal_err store_walk__read(struct store_checking *c, void *to, size_t len, uint64_t at)
 {
-    uint8_t *p = to;
-    while (len > 0) {
-        const ssize_t n = pread(c->of->fd, p, len, (off_t)at);
-        if (n < 0 && errno == EINTR) {
-            continue;
-        }
-        if (n < 0) {
-            return err_errno(c->why, errno, "%s cannot be read at byte %" PRIu64, c->of->path, at);
-        }
-        if (n == 0) {
-            return err_set(c->why, SHOAL_ECORRUPT,
-                           "%s is damaged: it is cut short at byte %" PRIu64, c->of->path, at);
-        }
-        p += n;
-        at += (uint64_t)n;
-        len -= (size_t)n;
+    const int error = disk_read_all(c->of->fd, to, len, &at);
+    if (error < 0) {
+        return err_set(c->why, SHOAL_ECORRUPT, "%s is damaged: it is cut short at byte %" PRIu64,
+                       c->of->path, at);
     }
-    return SHOAL_OK;
+    return error == 0
+               ? SHOAL_OK
+               : err_errno(c->why, error, "%s cannot be read at byte %" PRIu64, c->of->path, at);
 }
 
 /* Takes pages for this place, and for it alone. */

@@ -379,12 +379,7 @@ static enum shoal_err check_file(const char *path, uint64_t size, const char *sh
     if (!digest_is_hex(sha256)) {
         return SHOAL_OK;
     }
-    FILE *file = fopen(path, "rbe");
-    if (file == NULL) {
-        return err_errno(why, errno, "%s", path);
-    }
-    const enum shoal_err rc = digest_file(file, found, why);
-    fclose(file);
+    const enum shoal_err rc = digest_path(path, found, why);
     return rc != SHOAL_OK || strcasecmp(found, sha256) == 0
                ? rc
                : err_set(why, SHOAL_ECORRUPT, "SHA-256 is %s, the hub announced %s", found, sha256);

@@ -51,17 +51,6 @@ bool pull_name(const char *reference, char out[MODEL_NAME_MAX + 1])
 
 /* --- sums ------------------------------------------------------------------------------------- */
 
-static enum shoal_err sum_up(const char *path, struct listed_model *out, struct errbuf *why)
-{
-    FILE *file = fopen(path, "rbe");
-    if (file == NULL) {
-        return err_errno(why, errno, "%s", path);
-    }
-    const enum shoal_err rc = digest_file(file, out->sha256, why);
-    (void)fclose(file);
-    return rc;
-}
-
 /* The weights are one file, where a sum is asked for. One that was right is not computed again. */
 static enum shoal_err check_weights(struct pull *p, struct errbuf *why)
 {
@@ -80,7 +69,7 @@ static enum shoal_err check_weights(struct pull *p, struct errbuf *why)
         return rc;
     }
     const char *file = strrchr(path, '/') == NULL ? path : strrchr(path, '/') + 1;
-    rc = sum_up(path, &found, why);
+    rc = digest_path(path, found.sha256, why);
     if (rc != SHOAL_OK) {
         return rc;
     }
@@ -439,7 +428,7 @@ static enum shoal_err keep_model(struct pull *p)
     if (rc != SHOAL_OK) {
         goto fail;
     }
-    rc = sum_up(p->fresh, out, p->why);
+    rc = digest_path(p->fresh, out->sha256, p->why);
     if (rc != SHOAL_OK) {
         goto fail;
     }

@@ -111,18 +111,7 @@ enum shoal_err store_read(const char *dir, struct models *out, struct errbuf *wh
 
 enum shoal_err store_own_dir(char out[DISK_PATH_MAX], struct errbuf *why)
 {
-    const char *data = getenv("XDG_DATA_HOME");
-    const char *home = getenv("HOME");
-    int n = -1;
-    if (data != NULL && data[0] == '/') {
-        n = snprintf(out, DISK_PATH_MAX, "%s/shoal/models", data);
-    } else if (home != NULL && home[0] == '/') {
-        n = snprintf(out, DISK_PATH_MAX, "%s/.local/share/shoal/models", home);
-    }
-    return n > 0 && n < DISK_PATH_MAX
-               ? SHOAL_OK
-               : err_set(why, SHOAL_ENOTFOUND,
-                         "there is no place for models: set HOME or XDG_DATA_HOME");
+    return disk_data_path("models", out, why);
 }
 
 /* Where a build and an installation keep theirs, seen from the program. */

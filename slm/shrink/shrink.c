@@ -108,23 +108,12 @@ static enum shoal_err print_path(const struct shrinking *s, const char *end,
                : err_set(s->why, SHOAL_ETOOBIG, "the store's path is too long");
 }
 
-static enum shoal_err sum_up(const char *path, char out[DIGEST_HEX_LEN + 1], struct errbuf *why)
-{
-    FILE *file = fopen(path, "rbe");
-    if (file == NULL) {
-        return err_errno(why, errno, "%s", path);
-    }
-    const enum shoal_err rc = digest_file(file, out, why);
-    (void)fclose(file);
-    return rc;
-}
-
 /* A damaged base must not come out with a good checksum. */
 static enum shoal_err check_base(const struct shrinking *s)
 {
     const struct listed_model *base = s->config->base;
     char found[DIGEST_HEX_LEN + 1];
-    const enum shoal_err rc = sum_up(base->path, found, s->why);
+    const enum shoal_err rc = digest_path(base->path, found, s->why);
     if (rc != SHOAL_OK) {
         return rc;
     }
@@ -166,7 +155,7 @@ static enum shoal_err keep(struct shrinking *s, struct listed_model *out)
     if (rc != SHOAL_OK || config->is_dry_run) {
         return rc;
     }
-    rc = sum_up(s->fresh, out->sha256, s->why);
+    rc = digest_path(s->fresh, out->sha256, s->why);
     rc = rc == SHOAL_OK ? sign(config, out, s->why) : rc;
     rc = rc == SHOAL_OK ? check_name(config, s->why) : rc; /* Minutes have passed. */
     rc = rc == SHOAL_OK ? print_path(s, ".gguf", out->path) : rc;

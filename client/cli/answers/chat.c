@@ -86,7 +86,7 @@ static void find_history(struct chat_session *s)
     if (s->cli->folder != NULL) {
         (void)snprintf(dir, sizeof(dir), "%s", s->cli->session->dir);
     } else {
-        rc = folder_data_path("chat", dir, &why);
+        rc = disk_data_path("chat", dir, &why);
         rc = rc == SHOAL_OK ? disk->make_dir(disk->arg, dir, &why) : rc;
     }
     rc = rc == SHOAL_OK ? disk_join(s->history_path, DISK_PATH_MAX, dir, "history") : rc;

@@ -357,7 +357,7 @@ static enum shoal_err stop_servers(const struct cli *cli, struct errbuf *why)
     struct folder_server servers[FOLDER_SERVERS_MAX];
     char dir[DISK_PATH_MAX];
     (void)!settings_file_export("XDG_DATA_HOME", NULL); /* show() has reported a bad line. */
-    if (folder_data_path("folders", dir, NULL) != SHOAL_OK) {
+    if (disk_data_path("folders", dir, NULL) != SHOAL_OK) {
         return SHOAL_OK;
     }
     enum shoal_err rc = SHOAL_OK;

@@ -39,22 +39,6 @@ struct folder {
 
 /* --- paths ------------------------------------------------------------------------------------ */
 
-enum shoal_err folder_data_path(const char *name, char out[DISK_PATH_MAX], struct errbuf *why)
-{
-    const char *data = getenv("XDG_DATA_HOME");
-    const char *home = getenv("HOME");
-    int len = DISK_PATH_MAX;
-    if (data != NULL && data[0] == '/') {
-        len = snprintf(out, DISK_PATH_MAX, "%s/shoal/%s", data, name);
-    } else if (home != NULL && home[0] == '/') {
-        len = snprintf(out, DISK_PATH_MAX, "%s/.local/share/shoal/%s", home, name);
-    }
-    return len < DISK_PATH_MAX
-               ? SHOAL_OK
-               : err_set(why, SHOAL_ENOTFOUND,
-                         "there is no place for %s: set HOME or XDG_DATA_HOME", name);
-}
-
 /* A client of MCP starts the command without a shell, which would have replaced "~". */
 enum shoal_err folder_resolve(const char *given, char out[DISK_PATH_MAX], struct errbuf *why)
 {
@@ -188,7 +172,7 @@ enum shoal_err folder_new(const struct cli *cli, const char *const *paths, size_
     if (f == NULL) {
         return SHOAL_ENOMEM;
     }
-    enum shoal_err rc = folder_data_path("folders", dir, why);
+    enum shoal_err rc = disk_data_path("folders", dir, why);
     f->cli = cli;
     f->index_fd = -1;
     mutex_init(&f->mutex);

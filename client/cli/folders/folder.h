@@ -24,9 +24,6 @@ struct folder_session {
     bool has_scans_left; /* after folder_await */
 };
 
-/* Gives the path of `name` in ~/.local/share/shoal, or where XDG_DATA_HOME says. */
-SHOAL_MUST_CHECK enum shoal_err folder_data_path(const char *name, char out[DISK_PATH_MAX],
-                                                 struct errbuf *why);
 /* Makes a path absolute, and resolves "~/" and the links in as much of it as exists. */
 SHOAL_MUST_CHECK enum shoal_err folder_resolve(const char *given, char out[DISK_PATH_MAX],
                                                struct errbuf *why);

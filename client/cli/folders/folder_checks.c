@@ -15,7 +15,7 @@ enum shoal_err folder_checks_prepare(struct errbuf *why)
 {
     const struct disk *disk = disk_real();
     char dir[DISK_PATH_MAX];
-    TRY(folder_data_path(CHECKS_DIR, dir, why));
+    TRY(disk_data_path(CHECKS_DIR, dir, why));
     return disk->make_dir(disk->arg, dir, why);
 }
 
@@ -25,7 +25,7 @@ enum shoal_err folder_checks_save(struct shoal *db, struct errbuf *why)
     char path[DISK_PATH_MAX];
     char text[SHOAL_WHY_MAX];
     char *json = NULL;
-    TRY(folder_data_path(CHECKS_FILE, path, why));
+    TRY(disk_data_path(CHECKS_FILE, path, why));
     const int status = shoal_call(db, "GET", ROUTE, NULL, &json, text);
     const enum shoal_err rc = status == SHOAL_E_OK
                                   ? disk->write_whole(disk->arg, path, json, strlen(json), why)
@@ -83,7 +83,7 @@ static enum shoal_err give_file(struct shoal *db, const char *path, struct errbu
 enum shoal_err folder_checks_give(struct shoal *db, struct errbuf *why)
 {
     char path[DISK_PATH_MAX];
-    if (folder_data_path(CHECKS_FILE, path, NULL) == SHOAL_OK && access(path, F_OK) == 0) {
+    if (disk_data_path(CHECKS_FILE, path, NULL) == SHOAL_OK && access(path, F_OK) == 0) {
         TRY_PREFIX(give_file(db, path, why), why, "the checks of models in %s", path);
     }
     return SHOAL_OK;

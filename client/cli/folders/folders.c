@@ -23,7 +23,7 @@ static int visit(struct cli *cli, enum shoal_err (*work)(const struct cli *, str
     char dir[DISK_PATH_MAX] = "";
     struct errbuf why = { 0 };
     struct folders_visit v = { .named = { .include = "", .exclude = "" } };
-    enum shoal_err rc = folder_data_path("folders", dir, &why);
+    enum shoal_err rc = disk_data_path("folders", dir, &why);
     arena_init(&v.arena, FOLDER_ARENA_MAX);
     folder_servers_init(v.servers, dir, cli->clock);
     for (size_t i = 0; i < FOLDER_SERVERS_MAX; i++) {

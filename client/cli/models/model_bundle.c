@@ -102,12 +102,7 @@ static int run(const struct cli *cli,
 static enum shoal_err check_file(const struct listed_model *model, struct errbuf *why)
 {
     char found[DIGEST_HEX_LEN + 1];
-    FILE *file = fopen(model->path, "rbe");
-    if (file == NULL) {
-        return err_errno(why, errno, "%s", model->path);
-    }
-    const enum shoal_err rc = digest_file(file, found, why);
-    (void)fclose(file);
+    const enum shoal_err rc = digest_path(model->path, found, why);
     return rc != SHOAL_OK || strcasecmp(found, model->sha256) == 0
                ? rc
                : err_set(why, SHOAL_ECORRUPT,

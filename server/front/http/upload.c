@@ -54,17 +54,8 @@ static enum shoal_err take_file(void *arg, struct slice bytes, struct errbuf *wh
         }
         u->unlooked = 0;
     }
-    while (bytes.len > 0) {
-        const ssize_t n = write(u->fd, bytes.data, bytes.len);
-        if (n < 0 && errno == EINTR) {
-            continue;
-        }
-        if (n <= 0) {
-            return err_errno(why, n == 0 ? ENOSPC : errno, "cannot write the snapshot");
-        }
-        bytes = slice_make(bytes.data + n, bytes.len - (size_t)n);
-    }
-    return SHOAL_OK;
+    const int error = disk_write_all(u->fd, bytes, DISK_AT_POSITION);
+    return error == 0 ? SHOAL_OK : err_errno(why, error, "cannot write the snapshot");
 }
 
 static enum shoal_err sink_write(void *arg, struct slice bytes, struct errbuf *why)
