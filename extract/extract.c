@@ -284,15 +284,6 @@ enum shoal_err extract_session_file(struct extract_session *s, const struct extr
     return rc;
 }
 
-void extract_put_warnings(struct json_writer *w, struct slice warnings)
-{
-    json_begin_array(w);
-    for (struct text_lines l = lines_of(warnings); lines_next(&l);) {
-        json_put_string(w, l.line);
-    }
-    json_end_array(w);
-}
-
 enum shoal_err extract_open_bytes(struct slice bytes, int *fd, struct errbuf *why)
 {
     *fd = memfd_create("document", MFD_CLOEXEC);

@@ -105,9 +105,6 @@ SHOAL_MUST_CHECK enum shoal_err extract_page(struct slice pdf, uint32_t page,
                                              const struct clock *clock, uint64_t deadline_ns,
                                              struct buf *png, struct errbuf *why);
 
-/* Writes the warnings of a part as an array of strings. */
-void extract_put_warnings(struct json_writer *w, struct slice warnings);
-
 /* Returns the setting of OCR that holds: `ocr`, or the variable's, or "auto". */
 const char *extract_ocr(const char *ocr);
 /* SHOAL_EINVAL: it is no setting of OCR. */

@@ -158,18 +158,17 @@ static size_t batch_fill(struct embedder *e, struct llama_batch *batch, struct b
     return n;
 }
 
-/* Scales to unit length. False for what has none: a failed computation. */
-static bool normalize(const float *from, float *to, uint32_t dim)
+bool embedder_normalize(const float *from, float *to, size_t dim)
 {
     double sum = 0;
-    for (uint32_t i = 0; i < dim; i++) {
+    for (size_t i = 0; i < dim; i++) {
         sum += (double)from[i] * (double)from[i];
     }
     if (!isfinite(sum) || sum <= 0) {
         return false;
     }
     double scale = 1 / sqrt(sum);
-    for (uint32_t i = 0; i < dim; i++) {
+    for (size_t i = 0; i < dim; i++) {
         to[i] = (float)((double)from[i] * scale);
     }
     return true;
@@ -208,7 +207,7 @@ static void batch_run(struct worker *w, const struct batch_text *texts, size_t n
     for (size_t i = 0; i < n; i++) {
         const float *row = ok ? encoder_pass__output(&w->pass, i) : NULL;
         float *to = texts[i].call->vectors + texts[i].text * dim;
-        rcs[i] = row != NULL && normalize(row, to, dim) ? SHOAL_OK : SHOAL_EIO;
+        rcs[i] = row != NULL && embedder_normalize(row, to, dim) ? SHOAL_OK : SHOAL_EIO;
     }
 }
 
@@ -519,7 +518,7 @@ static enum shoal_err sum_from_table(const struct embedder *e, const struct embe
                            c->len);
         }
         static_table__sum(e->model.table, c->tokens + begin, c->ends[i] - begin, vector);
-        if (!normalize(vector, vector, dim)) {
+        if (!embedder_normalize(vector, vector, dim)) {
             return err_set(why, SHOAL_EIO, "the model failed on a text");
         }
     }

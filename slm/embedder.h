@@ -62,4 +62,7 @@ SHOAL_MUST_CHECK embedder_embed_fn embedder_embed_in_background;
 SHOAL_MUST_CHECK enum shoal_err embedder_count(const struct embedder *e, const struct slice *texts,
                                                size_t len, uint32_t *tokens, struct errbuf *why);
 
+/* Scales to unit length. False for what has none: a failed computation. `to` may be `from`. */
+bool embedder_normalize(const float *from, float *to, size_t dim);
+
 #endif

@@ -1,6 +1,7 @@
 /* One document of a sender's request, as JSON. */
 #include "base/base64.h"
 #include "base/json/json_literal.h"
+#include "base/json/json_members.h"
 #include "base/scope.h"
 #include "sync/send.h"
 #include "text/render_html.h"
@@ -25,7 +26,7 @@ static void put_html(struct json_writer *w, const void *blocks)
 
 static void put_warnings(struct json_writer *w, const void *lines)
 {
-    extract_put_warnings(w, buf_slice(lines));
+    json_put_lines(w, buf_slice(lines));
 }
 
 void sender__put_document(const struct sender *s, struct json_writer *w, const struct send_text *t)

@@ -1,5 +1,7 @@
 #include "base/json/json_members.h"
 
+#include "base/scan.h"
+
 #include <string.h>
 
 bool json_get_u32(struct json_value v, const char *key, uint32_t *out)
@@ -58,4 +60,22 @@ bool json_has_string(struct json_value v, const char *key, const char *text)
 {
     struct slice found;
     return json_get_string(v, key, &found) && slice_is(found, text);
+}
+
+bool json_parses_as_object(struct slice text)
+{
+    struct json_doc *doc = NULL;
+    const bool is_object = json_parse(text, &doc, NULL) == SHOAL_OK &&
+                           json_kind(json_root(doc)) == JSON_OBJECT;
+    json_free(doc);
+    return is_object;
+}
+
+void json_put_lines(struct json_writer *w, struct slice lines)
+{
+    json_begin_array(w);
+    for (struct text_lines l = lines_of(lines); lines_next(&l);) {
+        json_put_string(w, l.line);
+    }
+    json_end_array(w);
 }

@@ -23,4 +23,8 @@ struct slice json_string_or(struct json_value v, const char *key, const char *fa
 /* Returns whether the member is this string. */
 bool json_has_string(struct json_value v, const char *key, const char *text);
 
+bool json_parses_as_object(struct slice text);
+/* Writes the lines of a text as an array of strings. */
+void json_put_lines(struct json_writer *w, struct slice lines);
+
 #endif

@@ -6,11 +6,6 @@
 #include <inttypes.h>
 #include <math.h>
 
-static int quoted(struct slice s)
-{
-    return (int)(s.len < JSON_QUOTE_MAX ? s.len : JSON_QUOTE_MAX);
-}
-
 /* The code of a value of another form. */
 static enum shoal_err wrong_code(const struct json_reader *r)
 {
@@ -28,7 +23,7 @@ enum shoal_err json_wrong(struct json_reader *r, struct json_value v, const char
 
 enum shoal_err json_unknown_key(struct json_reader *r, struct slice key)
 {
-    return err_set(r->why, wrong_code(r), "unknown key \"%.*s\"", quoted(key), key.data);
+    return err_set(r->why, wrong_code(r), "unknown key \"%.*s\"", json_quote_len(key), key.data);
 }
 
 static bool speaks_of_a_value(enum shoal_err rc)
@@ -50,8 +45,8 @@ enum shoal_err json_at(struct json_reader *r, enum shoal_err rc, struct slice na
         return rc;
     }
     return place_begins(r, '[') || place_begins(r, '.')
-               ? err_at_outer(r->why, rc, "%.*s", quoted(name), name.data)
-               : err_at(r->why, rc, "%.*s", quoted(name), name.data);
+               ? err_at_outer(r->why, rc, "%.*s", json_quote_len(name), name.data)
+               : err_at(r->why, rc, "%.*s", json_quote_len(name), name.data);
 }
 
 /* "[3].content", but "[3]: [1]". */
@@ -83,7 +78,7 @@ static enum shoal_err refuse_missing(struct json_reader *r, const struct json_ke
     return unknown.data == NULL
                ? err_set(r->why, wrong_code(r), "key \"%s\" is missing", key->name)
                : err_set(r->why, wrong_code(r), "key \"%s\" is missing, and \"%.*s\" is none",
-                         key->name, quoted(unknown), unknown.data);
+                         key->name, json_quote_len(unknown), unknown.data);
 }
 
 static enum shoal_err read_object(struct json_reader *r, struct json_value v,

@@ -33,6 +33,12 @@
 /* At most so many bytes of a client's own words are repeated in an error text. */
 #define JSON_QUOTE_MAX 80
 
+/* The precision for "%.*s" that quotes as much. */
+static inline int json_quote_len(struct slice s)
+{
+    return (int)(s.len < JSON_QUOTE_MAX ? s.len : JSON_QUOTE_MAX);
+}
+
 /* How refusals are worded and how strict the reader is. Clients rely on both to the letter. */
 enum json_manner {
     /* Requests about points: a value of the wrong type is SHOAL_EPARSE, "must be a string, not
@@ -75,7 +81,7 @@ struct json_key {
     uint64_t min, max;  /* bounds of a whole number, or of the length of a string or a list */
     bool required;
     bool is_checked; /* in a record: may be missing, but must fit */
-    bool alias; /* another name for the key of the entry before */
+    bool alias;      /* another name for the key of the entry before */
     /* Of records (base/json/json_record.h): */
     json_put_fn *put; /* NULL: the member is not kept */
     size_t size;      /* of the member */

@@ -1,5 +1,6 @@
 #include "base/json/json_type.h"
 
+#include "base/bytes.h"
 #include "base/json/json_schema.h"
 #include "base/json/json_view.h"
 
@@ -34,15 +35,6 @@ static unsigned enum_at(const void *place)
     return index;
 }
 
-static bool is_zeroed(const char *member, size_t size)
-{
-    size_t i = 0;
-    while (i < size && member[i] == 0) {
-        i++;
-    }
-    return i == size;
-}
-
 static bool is_empty(const struct json_key *key, const char *object)
 {
     const char *member = object + key->at;
@@ -50,7 +42,7 @@ static bool is_empty(const struct json_key *key, const char *object)
         return !key->is_there(key->is_there == json_by_flag ? object + key->len_at : object);
     }
     if (json_key_is_view(key)) {
-        return key->size > 0 && is_zeroed(member, key->size);
+        return key->size > 0 && bytes_are_all(member, key->size, 0);
     }
     if (key->form != JSON_VALUE) {
         return is_list(key) ? list_len(key, object) == 0 : pointer_at(member) == NULL;
@@ -64,7 +56,7 @@ static bool is_empty(const struct json_key *key, const char *object)
     if (key->type->write == json_write_chars) {
         return member[0] == '\0';
     }
-    return is_zeroed(member, key->type->size);
+    return bytes_are_all(member, key->type->size, 0);
 }
 
 static void write_list(struct json_writer *w, const struct json_key *key, const char *object)

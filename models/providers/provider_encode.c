@@ -7,6 +7,7 @@
 #include "base/json/json_members.h"
 #include "base/scope.h"
 #include "models/providers/provider_private.h"
+#include "slm/embedder.h"
 
 #include <math.h>
 #include <string.h>
@@ -100,22 +101,6 @@ static size_t batch_len(const struct provider_call *call, size_t left)
 
 /* --- embed ------------------------------------------------------------------------------------ */
 
-static bool normalize(float *vector, size_t dim)
-{
-    double sum = 0;
-    for (size_t i = 0; i < dim; i++) {
-        sum += (double)vector[i] * (double)vector[i];
-    }
-    if (!isfinite(sum) || sum == 0) {
-        return false;
-    }
-    const double scale = 1 / sqrt(sum);
-    for (size_t i = 0; i < dim; i++) {
-        vector[i] = (float)((double)vector[i] * scale);
-    }
-    return true;
-}
-
 static bool get_items(struct json_value reply, struct json_value *list)
 {
     return json_get(reply, "data", list) || json_get(reply, "embeddings", list);
@@ -160,7 +145,7 @@ static bool take_vectors(struct json_value reply, size_t len, size_t dim, float 
         const uint64_t at = json_u64_or(item, "index", taken);
         if (at >= len || !isnan(rows[at * dim]) ||
             !json_floats(vector_of(item), rows + at * dim, dim) ||
-            !normalize(rows + at * dim, dim)) {
+            !embedder_normalize(rows + at * dim, rows + at * dim, dim)) {
             return false;
         }
         truncated[at] = json_is_true(item, "truncated") ? 1 : 0;

@@ -1,6 +1,7 @@
 #include "rag/ask/tool_loop.h"
 
 #include "base/err_cause.h"
+#include "base/json/json_members.h"
 #include "base/order.h"
 #include "limit/budget.h"
 #include "models/routing/alias_plan.h"
@@ -343,16 +344,6 @@ static enum shoal_err run_call(struct tool_loop *l, const struct tool_call *call
     return rc == SHOAL_ENOMEM ? rc : SHOAL_OK;
 }
 
-/* Servers refuse a conversation that has arguments of any other form. */
-static bool is_object(struct slice json)
-{
-    struct json_doc *doc = NULL;
-    const bool is = json_parse(json, &doc, NULL) == SHOAL_OK &&
-                    json_kind(json_root(doc)) == JSON_OBJECT;
-    json_free(doc);
-    return is;
-}
-
 static enum shoal_err answer_call(struct tool_loop *l, struct tool_call *call)
 {
     const char *bound = reached_bound(l);
@@ -370,7 +361,8 @@ static enum shoal_err answer_call(struct tool_loop *l, struct tool_call *call)
         rc = run_call(l, call);
         l->sources.context.out = NULL;
     }
-    call->arguments = is_object(call->arguments) ? call->arguments : SLICE_LIT("{}");
+    /* Servers refuse a conversation that has arguments of any other form. */
+    call->arguments = json_parses_as_object(call->arguments) ? call->arguments : SLICE_LIT("{}");
     const struct chat_message result = { .role = SLICE_LIT("tool"),
                                          .tool_call_id = call->id,
                                          .tool_name = call->name };

@@ -1,6 +1,7 @@
 #include "rag/ingest/documents_cut.h"
 
 #include "base/json/json_body.h"
+#include "base/json/json_members.h"
 #include "extract/extract.h"
 #include "query/own.h"
 #include "rag/ingest/converter.h"
@@ -126,7 +127,7 @@ enum shoal_err documents_keep_reading(struct document_in *d, const struct extrac
     }
     buf_init(&text, METADATA_MAX);
     json_writer_init(&w, &text);
-    extract_put_warnings(&w, last->warnings);
+    json_put_lines(&w, last->warnings);
     return buf_keep(&text, arena, &d->warnings);
 }
 

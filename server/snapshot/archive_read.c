@@ -3,6 +3,7 @@
  * must list, in its own order and with names that follow from that order, exactly what the headers
  * say. So nothing is ever looked up by a name from the file. */
 #include "base/array.h"
+#include "base/bytes.h"
 #include "base/disk.h"
 #include "base/hash.h"
 #include "base/json/json_members.h"
@@ -74,15 +75,6 @@ enum shoal_err archive_read(const struct archive *a, uint64_t offset, void *buf,
 
 /* --- headers ---------------------------------------------------------------------------------- */
 
-static bool is_zero(const uint8_t *b, size_t len)
-{
-    size_t i = 0;
-    while (i < len && b[i] == 0) {
-        i++;
-    }
-    return i == len;
-}
-
 static enum shoal_err add_entry(struct archive *a, const struct archive_entry *e,
                                 struct errbuf *why)
 {
@@ -101,7 +93,9 @@ static enum shoal_err check_end(const struct archive *a, uint64_t at, struct err
         return bad(why, "its end is not where it should be", at);
     }
     enum shoal_err rc = archive_read(a, at + TAR_BLOCK, block, sizeof(block), why);
-    return rc == SHOAL_OK && !is_zero(block, sizeof(block)) ? bad(why, "its end is none", at) : rc;
+    return rc == SHOAL_OK && !bytes_are_all(block, sizeof(block), 0)
+               ? bad(why, "its end is none", at)
+               : rc;
 }
 
 static enum shoal_err walk_headers(struct archive *a, struct errbuf *why)
@@ -114,7 +108,7 @@ static enum shoal_err walk_headers(struct archive *a, struct errbuf *why)
             return bad(why, "it ends too early", at);
         }
         TRY(archive_read(a, at, block, sizeof(block), why));
-        if (is_zero(block, sizeof(block))) {
+        if (bytes_are_all(block, sizeof(block), 0)) {
             return check_end(a, at, why);
         }
         e.offset = at + TAR_BLOCK;

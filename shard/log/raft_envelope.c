@@ -1,5 +1,7 @@
 #include "shard/log/raft_envelope.h"
 
+#include "base/bytes.h"
+
 enum {
     FIELD_TYPE = 1,
     FIELD_TO = 2,
@@ -28,25 +30,11 @@ struct raft_fields {
     struct slice history;
 };
 
-static bool take_number(struct slice *rest, uint64_t *out)
-{
-    *out = 0;
-    for (unsigned shift = 0; shift < 64 && rest->len > 0; shift += 7) {
-        const unsigned char byte = (unsigned char)rest->data[0];
-        *rest = slice_make(rest->data + 1, rest->len - 1);
-        *out |= (uint64_t)(byte & 0x7f) << shift;
-        if (byte < 0x80) {
-            return true;
-        }
-    }
-    return false;
-}
-
 static bool take_field(struct slice *rest, struct raft_field *out)
 {
     uint64_t key = 0;
     uint64_t number = 0;
-    if (!take_number(rest, &key) || !take_number(rest, &number)) {
+    if (!bytes_take_varint(rest, &key) || !bytes_take_varint(rest, &number)) {
         return false;
     }
     if (key % 8 == WIRE_TYPE_BYTES && number <= rest->len) {

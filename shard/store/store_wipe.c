@@ -18,6 +18,7 @@
  * copying the living entries to a new file, which costs the size of the store for every delete. */
 #include "shard/store/store_wipe.h"
 
+#include "base/bytes.h"
 #include "base/clock.h"
 #include "base/mem.h"
 #include "shard/store/store_mdb.h"
@@ -149,17 +150,12 @@ static enum shoal_err read_page(struct wipe *w, uint64_t number, size_t level)
                  : ((size_t)n == w->page_bytes ? SHOAL_OK : damaged(w, number));
 }
 
-static bool is_all(const uint8_t *p, size_t len, uint8_t byte)
-{
-    return len == 0 || (p[0] == byte && memcmp(p, p + 1, len - 1) == 0);
-}
-
 /* Fills a range of the page that was read to this level, there and in the file. */
 static enum shoal_err fill(struct wipe *w, uint64_t number, size_t level, size_t from, size_t to,
                            uint8_t byte)
 {
     uint8_t *p = page_at(w, level) + from;
-    if (is_all(p, to - from, byte)) {
+    if (bytes_are_all(p, to - from, byte)) {
         return SHOAL_OK;
     }
     memset(p, byte, to - from);
@@ -299,7 +295,7 @@ static enum shoal_err wipe_buffers(struct wipe *w, struct store_txn *txn)
             MDB_val key = { sizeof(keys[i]), &keys[i] };
             MDB_val room = { len, NULL };
             mrc = mdb_put(txn->mdb, MAIN_TABLE, &key, &room, MDB_RESERVE);
-            if (mrc == MDB_SUCCESS && !is_all(room.mv_data, len, 0)) {
+            if (mrc == MDB_SUCCESS && !bytes_are_all(room.mv_data, len, 0)) {
                 memset(room.mv_data, 0, len);
                 clean = 0;
             }

@@ -3,6 +3,7 @@
 #include "slm/chat/answer_parser.h"
 
 #include "base/json/json.h"
+#include "base/json/json_members.h"
 #include "base/mem.h"
 #include "slm/text_stream.h"
 
@@ -98,15 +99,6 @@ static bool count_brackets(struct answer_parser *p, struct slice bytes)
     return p->brackets[0] <= BRACKETS_MAX && p->brackets[1] <= BRACKETS_MAX;
 }
 
-static bool is_json_object(struct slice text)
-{
-    struct json_doc *doc = NULL;
-    const bool is_object = json_parse(text, &doc, NULL) == SHOAL_OK &&
-                           json_kind(json_root(doc)) == JSON_OBJECT;
-    json_free(doc);
-    return is_object;
-}
-
 /* Returns false if the calls contradict what was handed out, or one that has ended is no JSON. */
 static bool take_calls(struct answer_parser *p, const struct parsed_answer *parsed,
                        enum answer_state state, struct answer_news *out)
@@ -121,7 +113,7 @@ static bool take_calls(struct answer_parser *p, const struct parsed_answer *pars
         if (is_new && arguments.len <= 1) { /* The name may still grow. */
             return true;
         }
-        if ((has_ended && !is_json_object(arguments)) ||
+        if ((has_ended && !json_parses_as_object(arguments)) ||
             (!is_new && !begins_with(arguments, buf_slice(&p->arguments)))) {
             return false;
         }
@@ -139,7 +131,7 @@ static bool take_calls(struct answer_parser *p, const struct parsed_answer *pars
             (void)buf_append_slice(&p->arguments, more);
         }
         if (i + 1 == p->calls_max) {
-            p->has_all_calls = is_json_object(arguments);
+            p->has_all_calls = json_parses_as_object(arguments);
             return true;
         }
     }

@@ -1,6 +1,7 @@
 #include "text/parse/metadata.h"
 
 #include "base/json/json.h"
+#include "base/json/json_members.h"
 #include "base/scan.h"
 #include "base/utf8.h"
 #include "text/clean.h"
@@ -180,15 +181,6 @@ static void put_properties(struct json_writer *w, const struct metadata *m)
     }
 }
 
-static void put_tags(struct json_writer *w, struct slice lines)
-{
-    json_begin_array(w);
-    for (struct text_lines l = lines_of(lines); lines_next(&l);) {
-        json_put_string(w, l.line);
-    }
-    json_end_array(w);
-}
-
 enum shoal_err metadata__finish(struct metadata *m, struct arena *arena, struct slice *out)
 {
     struct buf json;
@@ -208,7 +200,7 @@ enum shoal_err metadata__finish(struct metadata *m, struct arena *arena, struct 
         known++;
         json_key(&w, keys[i]);
         if (i == METADATA_TAGS) {
-            put_tags(&w, value);
+            json_put_lines(&w, value);
         } else {
             json_put_string(&w, value);
         }

@@ -56,11 +56,6 @@ const struct json_type openai_tool_choice_type = {
 };
 /* clang-format on */
 
-static int quoted(struct slice text)
-{
-    return (int)(text.len < JSON_QUOTE_MAX ? text.len : JSON_QUOTE_MAX);
-}
-
 /* --- messages --------------------------------------------------------------------------------- */
 
 /* Returns the role that models know in the place of the API's, or NULL if there is none. The result
@@ -100,7 +95,7 @@ enum shoal_err openai_take_content(struct json_reader *r, struct json_value v, v
                              slice_is(type, "output_text");
         if (!is_text && !slice_is(type, "refusal")) {
             return err_set(r->why, SHOAL_EUNSUPPORTED, "parts of type %.*s; send text",
-                           quoted(type), type.data);
+                           json_quote_len(type), type.data);
         }
         if (!json_get_string(part, is_text ? "text" : "refusal", &text)) {
             return err_set(r->why, SHOAL_EINVAL, "a part wants a text");
@@ -258,7 +253,7 @@ static enum shoal_err find_function(struct json_reader *r, struct json_value v,
     struct slice type;
     if (json_get_string(v, "type", &type) && !slice_is(type, "function")) {
         return err_set(r->why, SHOAL_EUNSUPPORTED, "the type %.*s; only functions are tools here",
-                       quoted(type), type.data);
+                       json_quote_len(type), type.data);
     }
     if (!json_given(v, "function", out)) {
         *out = v;

@@ -5,7 +5,6 @@
 #include <assert.h>
 #include <string.h>
 
-#define VARINT_LEN_MAX 10u
 #define NUMBER_MAX ((1u << 29) - 1)
 /* The room that is left for a length, which holds 35 bits. */
 #define LENGTH_LEN 5u
@@ -43,27 +42,14 @@ static bool take_bytes(struct slice *from, uint64_t len, struct slice *out)
     return true;
 }
 
-static bool take_varint(struct slice *from, uint64_t *out)
-{
-    *out = 0;
-    for (size_t i = 0; i < from->len && i < VARINT_LEN_MAX; i++) {
-        const uint64_t byte = (unsigned char)from->data[i];
-        *out |= (byte & 0x7f) << (7 * i);
-        if (byte < 0x80) {
-            *from = slice_make(from->data + i + 1, from->len - i - 1);
-            return true;
-        }
-    }
-    return false;
-}
-
 bool protobuf_take_value(struct slice *from, struct protobuf_record *record)
 {
     struct slice fixed;
     switch (record->kind) {
-    case PROTOBUF_VARINT: return take_varint(from, &record->bits);
+    case PROTOBUF_VARINT: return bytes_take_varint(from, &record->bits);
     case PROTOBUF_LEN:
-        return take_varint(from, &record->bits) && take_bytes(from, record->bits, &record->bytes);
+        return bytes_take_varint(from, &record->bits) &&
+               take_bytes(from, record->bits, &record->bytes);
     case PROTOBUF_I64:
     case PROTOBUF_I32:
         if (!take_bytes(from, record->kind == PROTOBUF_I64 ? 8 : 4, &fixed)) {
@@ -78,7 +64,7 @@ bool protobuf_take_value(struct slice *from, struct protobuf_record *record)
 bool protobuf_take(struct slice *from, struct protobuf_record *out)
 {
     uint64_t tag = 0;
-    if (!take_varint(from, &tag) || tag >> 3 == 0 || tag >> 3 > NUMBER_MAX) {
+    if (!bytes_take_varint(from, &tag) || tag >> 3 == 0 || tag >> 3 > NUMBER_MAX) {
         return false;
     }
     *out = (struct protobuf_record){ .number = (uint32_t)(tag >> 3),

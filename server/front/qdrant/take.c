@@ -5,11 +5,6 @@
 #include "shard/field/json_path.h"
 #include "shard/filter/filter.h"
 
-static int quoted(struct slice s)
-{
-    return (int)(s.len < JSON_QUOTE_MAX ? s.len : JSON_QUOTE_MAX);
-}
-
 /* --- values --------------------------------------------------------------------------------- */
 
 enum shoal_err rest_take_limit(struct json_reader *r, struct json_value v, void *u32_out)
@@ -136,7 +131,7 @@ enum shoal_err rest_find_space(struct json_reader *r, struct slice name, uint32_
 {
     return schema_find(rest_scope(r)->schema, name, space)
                ? SHOAL_OK
-               : refuse_vector_name(r->why, slice_make(name.data, (size_t)quoted(name)));
+               : refuse_vector_name(r->why, slice_make(name.data, (size_t)json_quote_len(name)));
 }
 
 enum shoal_err rest_take_using(struct json_reader *r, struct json_value v, void *u32_out)
