@@ -32,11 +32,6 @@ struct shortlist {
 /* `room` has SHORTLIST_BYTES(k) bytes, suits a float and outlives the list. k >= 1. */
 void shortlist_init(struct shortlist *s, size_t k, void *room);
 
-static inline void shortlist_clear(struct shortlist *s)
-{
-    shortlist_init(s, s->k, s->keys);
-}
-
 /* Keys may be no numbers: those are worse than all. */
 void shortlist_push(struct shortlist *s, uint32_t row, float key);
 /* The rows first + i, or rows[i], with keys[i]. */

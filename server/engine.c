@@ -135,7 +135,6 @@ static enum shoal_err open_directory(struct engine *e, const struct engine_confi
         .replace_after_ms = config->replace_after_ms == 0 ? ENGINE_REPLACE_AFTER_MS
                                                           : config->replace_after_ms,
         .directory = e->directory,
-        .transport = config->transport,
         .breaker = config->breaker == NULL ? config->transport : config->breaker,
         .log = e->log,
         .clock = config->clock,

@@ -77,7 +77,6 @@ struct model_info {
     char arch[32];                 /* "bert", "llama" */
     char device[MODEL_DEVICE_MAX + 1]; /* the GPUs that it is on (gpu.h); empty for the CPU */
     uint64_t parameters;
-    uint64_t file_bytes;
     uint32_t dim;            /* of an embedding, or of the hidden state */
     uint32_t context_tokens; /* what one request may use here: trained length or our limit */
     /* How its publisher draws words from it (general.sampling.* in the file). */

@@ -379,7 +379,6 @@ static enum shoal_err open_model(const struct model_file *file, bool is_encoder,
     if (rc != SHOAL_OK) {
         goto done;
     }
-    out->info.file_bytes = seal.bytes;
     const bool is_checked = is_sealed || file->sha256 != NULL;
     rc = is_encoder ? open_own(stream, !is_checked, out, why) : SHOAL_OK;
     if (rc != SHOAL_OK) {

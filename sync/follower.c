@@ -230,7 +230,6 @@ void follower_get_state(struct follower *f, struct follower_state *out)
         .failures = f->tree.failures,
         .sums = follower__sums(f),
         .success_ns = f->success_ns,
-        .notes_cursor = f->notes_len,
     };
     for (size_t i = 0; i < f->workers_len; i++) {
         out->bytes_total += f->workers[i].queue <= QUEUE_BULK ? f->workers[i].bytes : 0;

@@ -83,8 +83,7 @@ struct follower_state {
     uint64_t scans, originals;        /* files that wait for OCR, or to be kept */
     uint64_t failures;                /* files and folders that fail now */
     struct ingest_sums sums;          /* since the start */
-    uint64_t success_ns;   /* wall time when all was last listed and its words stored; 0: never */
-    uint64_t notes_cursor; /* of the next note */
+    uint64_t success_ns; /* wall time when all was last listed and its words stored; 0: never */
     char problem[ERRBUF_TEXT_MAX]; /* why the store or a listing fails now; empty: none does */
 };
 

@@ -262,7 +262,6 @@ static bool read_date(struct slice text, struct date_field first, struct date *o
         if (strncmp(shape, wanted, len) == 0 && is_valid(out) && is_joined(text, f, wanted)) {
             out->is_ambiguous = strcmp(wanted, "NNY") == 0 && joint(text, f) != '.' &&
                                 out->day >= 1 && out->day <= 12;
-            out->is_month_first = strcmp(wanted, "NNY") == 0 && out->day > 12 && shapes[i].day == 1;
             return true;
         }
     }

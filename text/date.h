@@ -19,12 +19,11 @@
 
 struct date {
     unsigned year;
-    unsigned month;      /* 1..12; 0: not given. A quarter has its first month. */
-    unsigned day;        /* 1..31; 0: not given */
-    bool is_quarter;     /* It stands for three months. */
-    bool is_ambiguous;   /* It was read with the day first, but 03/05/2024 may also be in March. */
-    bool is_month_first; /* Its numbers allow no other order, as those of 03/25/2024. */
-    size_t begin, end;   /* in the text */
+    unsigned month;    /* 1..12; 0: not given. A quarter has its first month. */
+    unsigned day;      /* 1..31; 0: not given */
+    bool is_quarter;   /* It stands for three months. */
+    bool is_ambiguous; /* It was read with the day first, but 03/05/2024 may also be in March. */
+    size_t begin, end; /* in the text */
 };
 
 /* Finds the first date from byte `from` on. */

@@ -61,8 +61,6 @@ static struct part describe(const struct document *d, uint32_t block, const stru
                          .is_row = b->kind == BLOCK_ROW,
                          .is_unconfirmed = block_is_unconfirmed(d, b),
                          .is_code = b->kind == BLOCK_CODE || b->look == LOOK_CODE,
-                         .is_field = b->kind == BLOCK_PARAGRAPH && b->name.len > 0 &&
-                                     item == BLOCK_NONE,
                          .is_repeated = b->is_repeated };
     for (uint32_t up = block; up != BLOCK_NONE; up = d->blocks[up].parent) {
         part.group = up;

@@ -35,7 +35,6 @@ struct part {
     bool is_separate;  /* It begins an item, or is a row: it says nothing of its neighbours. */
     bool is_row, is_code;
     bool is_unconfirmed; /* It is a row of an unconfirmed table. */
-    bool is_field;       /* It is of a labelled value outside lists. */
     bool is_repeated;    /* It stands earlier in the document. */
 };
 

@@ -81,7 +81,6 @@ void model_router_load(struct model_router *router, enum model_kind kind, struct
             const uint64_t wait_ns = model.wait_ms * UINT64_C(1000000);
             out->wait_ns = out->workers++ == 0 || wait_ns < out->wait_ns ? wait_ns : out->wait_ns;
             out->waiting += model.waiting;
-            out->running += model.running;
         }
     }
     mutex_unlock(&r->mutex);

@@ -80,7 +80,7 @@ SHOAL_MUST_CHECK enum shoal_err model_router_schedule(struct model_router *route
 
 struct model_load {
     uint32_t workers; /* that could run the model; another gateway counts as one */
-    uint32_t waiting, running;
+    uint32_t waiting;
     uint64_t wait_ns; /* until the first of them would read a further request */
 };
 

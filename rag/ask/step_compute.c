@@ -7,7 +7,6 @@ static struct compute_request compute_request_of(const struct step_state *s)
     const struct answer_run *a = s->run;
     return (struct compute_request){
         .gateway = a->gateway,
-        .models = a->models,
         .collection = a->collection,
         .ctx = a->ctx,
         .filter = s->filter,

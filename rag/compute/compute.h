@@ -16,7 +16,6 @@
 
 struct compute_request {
     struct gateway *gateway;
-    struct model_router *models; /* the view for the collection */
     const struct collection *collection;
     const struct query_context *ctx;
     const struct filter *filter; /* NULL: none */

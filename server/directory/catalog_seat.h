@@ -26,8 +26,7 @@ struct catalog_seat_config {
     bool begins;                 /* it begins a catalog where no process has one */
     uint64_t replace_after_ms;   /* as catalog_watch_next */
     struct directory *directory; /* outlives it, as do all below */
-    struct transport *transport;
-    struct transport *breaker; /* over it, for the messages of raft */
+    struct transport *breaker;   /* over the transport, for the messages of raft */
     struct log_store *log;
     const struct clock *clock;
     const struct rand_source *rand;
