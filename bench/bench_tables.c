@@ -15,6 +15,9 @@
 #define ARENA_MAX ((size_t)1 << 30)
 #define TABLES_MAX 16
 
+#define DOUBT_NAME(constant, name) #name,
+static const char *const doubt_names[DOUBTS] = { DOUBT_LIST(DOUBT_NAME) };
+
 struct read_document {
     struct table tables[TABLES_MAX];
     size_t len;
@@ -40,7 +43,7 @@ static void print_answer(const struct table *t, const struct table_answer *a,
     json_key(&w, "doubts");
     json_begin_object(&w);
     for (enum doubt d = 0; d < DOUBTS; d++) {
-        json_member_f32(&w, doubt_name(d), a->doubts.of[d]);
+        json_member_f32(&w, doubt_names[d], a->doubts.of[d]);
     }
     json_end_object(&w);
     json_end_object(&w);

@@ -103,12 +103,6 @@ int tcp_conn_read(struct tcp_conn *c, void *room, size_t room_len, size_t *len)
     return n > 0 ? 0 : n == 0 ? NNG_ECONNSHUT : from_errno(errno == EINTR ? EAGAIN : errno);
 }
 
-int tcp_conn_send(struct tcp_conn *c, const void *bytes, size_t bytes_len, size_t *len)
-{
-    const struct slice piece = slice_make(bytes, bytes_len);
-    return tcp_conn_send_pieces(c, &piece, 1, len);
-}
-
 int tcp_conn_send_pieces(struct tcp_conn *c, const struct slice *pieces, size_t pieces_len,
                          size_t *len)
 {

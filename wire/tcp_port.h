@@ -58,7 +58,6 @@ void tcp_port_free(struct tcp_port *port);
 
 /* Never block. NNG_EAGAIN: not now. NNG_ECONNSHUT: the other side sends no more. */
 int tcp_conn_read(struct tcp_conn *c, void *room, size_t room_len, size_t *len);
-int tcp_conn_send(struct tcp_conn *c, const void *bytes, size_t bytes_len, size_t *len);
 /* Sends up to TCP_PIECES_MAX pieces by one system call. */
 #define TCP_PIECES_MAX 32U
 int tcp_conn_send_pieces(struct tcp_conn *c, const struct slice *pieces, size_t pieces_len,

@@ -24,11 +24,6 @@ bool doubts_are_within(const struct doubts *a, const struct doubts *b)
     return is_within;
 }
 
-const char *doubt_name(enum doubt doubt)
-{
-    return names[doubt];
-}
-
 void doubts_put(const struct doubts *d, struct buf *out)
 {
     const char *comma = "";

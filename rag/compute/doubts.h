@@ -18,7 +18,6 @@ struct doubts {
 float doubts_confidence(const struct doubts *d);
 /* Returns whether `a` has no doubt beyond those of `b`. */
 bool doubts_are_within(const struct doubts *a, const struct doubts *b);
-const char *doubt_name(enum doubt doubt);
 /* Appends the names of the doubts that there are, with commas between them. */
 void doubts_put(const struct doubts *d, struct buf *out);
 

@@ -67,6 +67,12 @@ static void rig_close(struct rig *r)
     gate_release(&r->accepted);
 }
 
+static int tcp_conn_send(struct tcp_conn *c, const void *bytes, size_t bytes_len, size_t *len)
+{
+    const struct slice piece = slice_make(bytes, bytes_len);
+    return tcp_conn_send_pieces(c, &piece, 1, len);
+}
+
 static void pass(void *gate)
 {
     gate_pass(gate);
