@@ -43,11 +43,7 @@ struct key_fetch {
 /* Returns what stands before the first `mark`, and leaves in *rest what follows it. */
 static struct slice cut(struct slice *rest, char mark)
 {
-    const char *at = rest->len == 0 ? NULL : memchr(rest->data, mark, rest->len);
-    const struct slice before = slice_make(rest->data,
-                                           at == NULL ? rest->len : (size_t)(at - rest->data));
-    *rest = at == NULL ? SLICE_LIT("") : slice_make(at + 1, rest->len - before.len - 1);
-    return line_trim(before);
+    return line_trim(line_take(rest, mark));
 }
 
 static enum shoal_err read_file(struct key_fetch *f, const char *path, struct slice *out,

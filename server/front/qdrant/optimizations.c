@@ -26,9 +26,7 @@ static enum shoal_err take_names(struct rest_call *call, struct optimizations *o
 {
     struct slice rest = call->base.options.with;
     while (rest.len > 0) {
-        const char *comma = memchr(rest.data, ',', rest.len);
-        const size_t len = comma == NULL ? rest.len : (size_t)(comma - rest.data);
-        const struct slice name = line_strip(slice_make(rest.data, len), " ");
+        const struct slice name = line_strip(line_take(&rest, ','), " ");
         if (slice_is(name, "queued")) {
             out->with_queued = true;
         } else if (slice_is(name, "idle_segments")) {
@@ -39,7 +37,6 @@ static enum shoal_err take_names(struct rest_call *call, struct optimizations *o
             return err_refuse(&call->base.why, "query argument with: queued, completed and "
                                                "idle_segments are known, with commas between");
         }
-        rest = comma == NULL ? slice_make(NULL, 0) : slice_make(comma + 1, rest.len - len - 1);
     }
     return SHOAL_OK;
 }
