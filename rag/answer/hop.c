@@ -301,7 +301,7 @@ static enum shoal_err propose(struct candidates *all, const struct hop_link *lin
     }
     rc = buf_keep(&text, all->ctx->arena, &said);
     const struct ranking_texts request = { all->question, true, &said, 1, 0 };
-    rc = rc == SHOAL_OK ? ranking_score(all->models, all->ctx, &request, &logit, NULL, why) : rc;
+    rc = rc == SHOAL_OK ? ranking_score(all->models, all->ctx, &request, &logit, why) : rc;
     if (rc != SHOAL_OK) {
         return rc;
     }

@@ -222,7 +222,7 @@ static enum shoal_err score_sentences(struct passage_reading *r, struct errbuf *
     if (rc == SHOAL_OK && r->has_reranker) {
         const struct ranking_texts request = { all->question, all->found->is_english, texts, r->len,
                                                0 };
-        rc = ranking_score(all->models, all->ctx, &request, logits, NULL, why);
+        rc = ranking_score(all->models, all->ctx, &request, logits, why);
         r->has_reranker = rc == SHOAL_OK;
         rc = candidates_can_do_without(rc, why) ? SHOAL_OK : rc;
     }

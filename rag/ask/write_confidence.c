@@ -36,7 +36,7 @@ static enum shoal_err check(const struct answer_run *a, struct written_checks *o
     if (!found->is_scored) {
         return SHOAL_OK;
     }
-    const enum shoal_err rc = ranking_score(a->models, a->ctx, &request, &out->logit, NULL, why);
+    const enum shoal_err rc = ranking_score(a->models, a->ctx, &request, &out->logit, why);
     out->logit = rc == SHOAL_OK ? out->logit : NAN;
     return candidates_can_do_without(rc, why) ? SHOAL_OK : rc;
 }

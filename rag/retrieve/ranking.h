@@ -50,12 +50,11 @@ struct ranking_texts {
     uint32_t within_ms; /* 0, and at most: half of the time that the request has left */
 };
 
-/* Has the reranker give each text a logit. `is_at_provider` may be NULL. Errors as metered_rank's.
- */
+/* Has the reranker give each text a logit. Errors as metered_rank's. */
 SHOAL_MUST_CHECK enum shoal_err ranking_score(struct model_router *models,
                                               const struct query_context *ctx,
                                               const struct ranking_texts *texts, float *logits,
-                                              bool *is_at_provider, struct errbuf *why);
+                                              struct errbuf *why);
 /* Likewise, but a text that there was no time for gets NaN. */
 SHOAL_MUST_CHECK enum shoal_err ranking__ask(struct model_router *models,
                                              const struct query_context *ctx,

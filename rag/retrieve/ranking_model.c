@@ -69,16 +69,12 @@ enum shoal_err ranking__ask(struct model_router *models, const struct query_cont
 }
 
 enum shoal_err ranking_score(struct model_router *models, const struct query_context *ctx,
-                             const struct ranking_texts *texts, float *logits, bool *is_at_provider,
-                             struct errbuf *why)
+                             const struct ranking_texts *texts, float *logits, struct errbuf *why)
 {
     struct rank_stats stats;
     const enum shoal_err rc = ranking__ask(models, ctx, texts, logits, &stats, why);
     for (size_t i = 0; rc == SHOAL_OK && i < texts->len; i++) {
         logits[i] = isnan(logits[i]) ? calibration.reranking.late_logit : logits[i];
-    }
-    if (is_at_provider != NULL) {
-        *is_at_provider = rc == SHOAL_OK && stats.is_at_provider;
     }
     return rc;
 }
