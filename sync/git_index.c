@@ -1,6 +1,7 @@
 #include "sync/git_index.h"
 
 #include "base/digest.h"
+#include "base/order.h"
 #include "base/scan.h"
 #include "base/scope.h"
 #include "sync/regular_file.h"
@@ -165,11 +166,6 @@ static enum shoal_err read_shared(const char *git_dir, struct slice link, size_t
     return r.is_damaged ? SHOAL_ECORRUPT : rc;
 }
 
-static int compare_paths(const void *a, const void *b)
-{
-    return slice_compare(*(const struct slice *)a, *(const struct slice *)b);
-}
-
 static enum shoal_err merge(const struct index_file files[2], struct git_index *out)
 {
     out->paths = arena_array(&out->arena, files[0].len + files[1].len, sizeof(*out->paths));
@@ -182,7 +178,7 @@ static enum shoal_err merge(const struct index_file files[2], struct git_index *
             out->len += f->paths[i].len > 0;
         }
     }
-    qsort(out->paths, out->len, sizeof(*out->paths), compare_paths);
+    qsort(out->paths, out->len, sizeof(*out->paths), order_slice);
     return SHOAL_OK;
 }
 
@@ -225,14 +221,7 @@ void git_index_release(struct git_index *index)
 bool git_index_has(const struct git_index *index, struct slice path)
 {
     size_t first = 0;
-    for (size_t end = index->len; first < end;) {
-        const size_t middle = first + ((end - first) / 2);
-        if (slice_compare(index->paths[middle], path) < 0) {
-            first = middle + 1;
-        } else {
-            end = middle;
-        }
-    }
+    LOWER_BOUND(first, index->len, slice_compare(index->paths[first], path) < 0);
     struct slice found = first < index->len ? index->paths[first] : SLICE_LIT("");
     if (line_ends_with_any(path, "/") && found.len > path.len) {
         found.len = path.len;

@@ -3,9 +3,12 @@
  * must list, in its own order and with names that follow from that order, exactly what the headers
  * say. So nothing is ever looked up by a name from the file. */
 #include "base/array.h"
+#include "base/bytes.h"
+#include "base/disk.h"
 #include "base/hash.h"
 #include "base/json/json_members.h"
 #include "base/mem.h"
+#include "base/scan.h"
 #include "query/collection.h"
 #include "server/catalog/catalog.h"
 #include "server/catalog/catalog_command.h"
@@ -63,35 +66,14 @@ static enum shoal_err bad(struct errbuf *why, const char *what, uint64_t at)
 enum shoal_err archive_read(const struct archive *a, uint64_t offset, void *buf, size_t len,
                             struct errbuf *why)
 {
-    char *at = buf;
-    while (len > 0) {
-        const ssize_t n = pread(a->fd, at, len, (off_t)offset);
-        if (n < 0 && errno == EINTR) {
-            continue;
-        }
-        if (n < 0) {
-            return err_errno(why, errno, "cannot read the snapshot");
-        }
-        if (n == 0) {
-            return bad(why, "it ends too early", offset);
-        }
-        at += n;
-        len -= (size_t)n;
-        offset += (uint64_t)n;
+    const int error = disk_read_all(a->fd, buf, len, &offset);
+    if (error < 0) {
+        return bad(why, "it ends too early", offset);
     }
-    return SHOAL_OK;
+    return error == 0 ? SHOAL_OK : err_errno(why, error, "cannot read the snapshot");
 }
 
 /* --- headers ---------------------------------------------------------------------------------- */
-
-static bool is_zero(const uint8_t *b, size_t len)
-{
-    size_t i = 0;
-    while (i < len && b[i] == 0) {
-        i++;
-    }
-    return i == len;
-}
 
 static enum shoal_err add_entry(struct archive *a, const struct archive_entry *e,
                                 struct errbuf *why)
@@ -111,7 +93,9 @@ static enum shoal_err check_end(const struct archive *a, uint64_t at, struct err
         return bad(why, "its end is not where it should be", at);
     }
     enum shoal_err rc = archive_read(a, at + TAR_BLOCK, block, sizeof(block), why);
-    return rc == SHOAL_OK && !is_zero(block, sizeof(block)) ? bad(why, "its end is none", at) : rc;
+    return rc == SHOAL_OK && !bytes_are_all(block, sizeof(block), 0)
+               ? bad(why, "its end is none", at)
+               : rc;
 }
 
 static enum shoal_err walk_headers(struct archive *a, struct errbuf *why)
@@ -124,7 +108,7 @@ static enum shoal_err walk_headers(struct archive *a, struct errbuf *why)
             return bad(why, "it ends too early", at);
         }
         TRY(archive_read(a, at, block, sizeof(block), why));
-        if (is_zero(block, sizeof(block))) {
+        if (bytes_are_all(block, sizeof(block), 0)) {
             return check_end(a, at, why);
         }
         e.offset = at + TAR_BLOCK;
@@ -155,20 +139,6 @@ static bool get_list(struct json_value v, const char *key, size_t max, struct js
     }
     *len = json_len(*out);
     return *len >= 1 && *len <= max;
-}
-
-static bool parse_hex(struct slice text, uint64_t *out)
-{
-    *out = 0;
-    for (size_t i = 0; i < text.len; i++) {
-        const char c = text.data[i];
-        const bool digit = c >= '0' && c <= '9';
-        if (!digit && !(c >= 'a' && c <= 'f')) {
-            return false;
-        }
-        *out = *out << 4 | (uint64_t)(digit ? c - '0' : c - 'a' + 10);
-    }
-    return text.len == 16;
 }
 
 /* The number at the end of "c0/s1/segment-7"; 0: the state. */
@@ -210,7 +180,7 @@ static enum shoal_err take_member(struct archive *a, struct json_value v, size_t
         bytes != e->bytes) {
         return misfit(why, "a member has another name or length");
     }
-    if (!json_get_string(v, "xxh3", &checksum) || !parse_hex(checksum, &to->checksums[i])) {
+    if (!json_get_string(v, "xxh3", &checksum) || !hex_read_u64(checksum, &to->checksums[i])) {
         return misfit(why, "a member's checksum is none");
     }
     to->members[i] = (struct snapshot_member){ .segment = segment, .bytes = bytes };

@@ -2,6 +2,7 @@
 
 #include "base/hash.h"
 #include "base/mem.h"
+#include "base/order.h"
 #include "base/scan.h"
 #include "base/thread.h"
 #include "client/cli/core/request.h"
@@ -37,22 +38,6 @@ struct folder {
 };
 
 /* --- paths ------------------------------------------------------------------------------------ */
-
-enum shoal_err folder_data_path(const char *name, char out[DISK_PATH_MAX], struct errbuf *why)
-{
-    const char *data = getenv("XDG_DATA_HOME");
-    const char *home = getenv("HOME");
-    int len = DISK_PATH_MAX;
-    if (data != NULL && data[0] == '/') {
-        len = snprintf(out, DISK_PATH_MAX, "%s/shoal/%s", data, name);
-    } else if (home != NULL && home[0] == '/') {
-        len = snprintf(out, DISK_PATH_MAX, "%s/.local/share/shoal/%s", home, name);
-    }
-    return len < DISK_PATH_MAX
-               ? SHOAL_OK
-               : err_set(why, SHOAL_ENOTFOUND,
-                         "there is no place for %s: set HOME or XDG_DATA_HOME", name);
-}
 
 /* A client of MCP starts the command without a shell, which would have replaced "~". */
 enum shoal_err folder_resolve(const char *given, char out[DISK_PATH_MAX], struct errbuf *why)
@@ -105,17 +90,12 @@ static enum shoal_err add_path(struct folder *f, const char *given, struct errbu
     return copy != NULL ? SHOAL_OK : SHOAL_ENOMEM;
 }
 
-static int compare_paths(const void *a, const void *b)
-{
-    return strcmp(*(const char *const *)a, *(const char *const *)b);
-}
-
 /* Sorts the paths, and drops those that another one has within it. */
 static enum shoal_err settle_paths(struct folder_files *files, struct errbuf *why)
 {
     size_t kept = 0;
     size_t bytes = 0;
-    qsort((void *)files->paths, files->len, sizeof(*files->paths), compare_paths);
+    qsort((void *)files->paths, files->len, sizeof(*files->paths), order_str);
     const size_t base_len = folder_base_len(files);
     for (size_t i = 0; i < files->len && bytes <= PATHS_BYTES_MAX; i++) {
         const char *path = files->paths[i];
@@ -192,7 +172,7 @@ enum shoal_err folder_new(const struct cli *cli, const char *const *paths, size_
     if (f == NULL) {
         return SHOAL_ENOMEM;
     }
-    enum shoal_err rc = folder_data_path("folders", dir, why);
+    enum shoal_err rc = disk_data_path("folders", dir, why);
     f->cli = cli;
     f->index_fd = -1;
     mutex_init(&f->mutex);
