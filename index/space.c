@@ -152,7 +152,7 @@ void space_scan(const struct index_space *s, const struct index_filter *filter,
                 struct shortlist *best)
 {
     if (s->progress != NULL) {
-        shortlist_clear(best);
+        shortlist_init(best, best->k, best->keys);
         s->progress->is_complete = true;
     }
     if (filter == NULL) {

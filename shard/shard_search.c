@@ -179,12 +179,14 @@ static enum shoal_err search_generation(struct search *s, struct shard_hit *hits
         return search__listed(s, hits, n_out, why);
     }
     TRY(is_text || filter_is_empty(s->q->filter) ? SHOAL_OK : apply_filter(s, why));
-    size_t len = 0;
+    size_t ranked = 0;
+    size_t accepted = 0;
     do {
-        TRY(rank(s, &len, why));
-        TRY(search__winners(s, len, hits, n_out, why));
-        assert(*n_out <= len);
-    } while (search__continue(s, len, *n_out));
+        TRY(rank(s, &ranked, why));
+        accepted = ranked;
+        TRY(search_is_pass(s) ? search__judge(s, ranked, &accepted, why) : SHOAL_OK);
+    } while (search__continue(s, ranked, accepted));
+    TRY(search__winners(s, accepted, hits, n_out, why));
     if (!is_text) {
         search__write_plan(s);
     }

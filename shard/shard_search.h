@@ -238,8 +238,12 @@ SHOAL_MUST_CHECK enum shoal_err search__text(struct search *s, size_t *len_out, 
 
 /* Sorts what the topk holds and drops what is beyond the threshold. */
 size_t search__finish(struct search *s);
-/* The points of the first `len` rows, with their versions, as many as are wanted. Those that were
- * deleted meanwhile, or that a pass rejects, are left out. Outside a pass s->lost counts them. */
+/* One step of a pass. Judges the first `len` rows in their order until enough are accepted, and
+ * moves these to the front. */
+SHOAL_MUST_CHECK enum shoal_err search__judge(struct search *s, size_t len, size_t *accepted,
+                                              struct errbuf *why);
+/* The points of the first `len` rows, with their versions. Those that were deleted meanwhile, or no
+ * longer match, are left out and count in s->lost. */
 SHOAL_MUST_CHECK enum shoal_err search__winners(struct search *s, size_t len,
                                                 struct shard_hit *hits, size_t *n_out,
                                                 struct errbuf *why);

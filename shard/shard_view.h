@@ -116,6 +116,7 @@ struct shard_test {
 enum shoal_err shard__is_met(struct shard_test *t, const struct point_id *id,
                              const struct state_point *p, bool *out, struct errbuf *why);
 void shard__test_end(struct shard_test *t); /* whatever happened */
+SCOPE_VALUE(struct shard_test, shard__test_end);
 
 /* Which points of a write count, by its mode and its filter: one truth value for each point, in the
  * arena, or NULL when all count. Asked in the transaction that applies the write, before its first

@@ -563,27 +563,41 @@ static enum shoal_err get_many(const struct state *s, struct store_txn *txn, enu
     return rc;
 }
 
-enum shoal_err state_batch_get(const struct state *s, struct store_txn *txn, struct state_batch *b,
-                               bool payloads, struct errbuf *why)
+static enum shoal_err get_batch(const struct state *s, struct store_txn *txn,
+                                enum state_table table, const struct state_batch *b,
+                                struct slice *values, struct errbuf *why)
 {
     uint8_t bytes[STATE_BATCH_MAX][POINT_ID_KEY_MAX];
     struct slice keys[STATE_BATCH_MAX] = { 0 };
-    struct slice points[STATE_BATCH_MAX];
-    struct slice texts[STATE_BATCH_MAX];
     assert(b->len <= STATE_BATCH_MAX);
     for (size_t i = 0; i < b->len; i++) {
         keys[i] = slice_make(bytes[i], point_id_key(&b->seen[i].id, bytes[i]));
     }
-    enum shoal_err rc = get_many(s, txn, STATE_POINTS, keys, b->len, points, why);
-    if (rc == SHOAL_OK && payloads) {
-        rc = get_many(s, txn, STATE_PAYLOADS, keys, b->len, texts, why);
-    }
-    for (size_t i = 0; i < b->len && rc == SHOAL_OK; i++) {
+    return get_many(s, txn, table, keys, b->len, values, why);
+}
+
+enum shoal_err state_batch_get(const struct state *s, struct store_txn *txn, struct state_batch *b,
+                               bool payloads, struct errbuf *why)
+{
+    struct slice points[STATE_BATCH_MAX];
+    TRY(get_batch(s, txn, STATE_POINTS, b, points, why));
+    for (size_t i = 0; i < b->len; i++) {
         b->found[i] = points[i].data != NULL;
-        b->seen[i].payload = payloads ? texts[i] : slice_make(NULL, 0);
-        rc = b->found[i] ? point_from(points[i], &b->seen[i].point, why) : SHOAL_OK;
+        b->seen[i].payload = slice_make(NULL, 0);
+        TRY(b->found[i] ? point_from(points[i], &b->seen[i].point, why) : SHOAL_OK);
     }
-    return rc;
+    return payloads ? state_batch_payloads(s, txn, b, why) : SHOAL_OK;
+}
+
+enum shoal_err state_batch_payloads(const struct state *s, struct store_txn *txn,
+                                    struct state_batch *b, struct errbuf *why)
+{
+    struct slice texts[STATE_BATCH_MAX];
+    TRY(get_batch(s, txn, STATE_PAYLOADS, b, texts, why));
+    for (size_t i = 0; i < b->len; i++) {
+        b->seen[i].payload = texts[i];
+    }
+    return SHOAL_OK;
 }
 
 enum shoal_err state_payload_count(const struct state *s, struct store_txn *txn, uint64_t *out)

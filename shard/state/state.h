@@ -154,6 +154,9 @@ struct state_batch {
 /* SHOAL_ECORRUPT, SHOAL_EIO. */
 enum shoal_err state_batch_get(const struct state *s, struct store_txn *txn, struct state_batch *b,
                                bool payloads, struct errbuf *why);
+/* Sets only the payloads. That of a point which is not there is empty. */
+enum shoal_err state_batch_payloads(const struct state *s, struct store_txn *txn,
+                                    struct state_batch *b, struct errbuf *why);
 
 enum shoal_err state_walk_begin(struct state_walk *w, const struct state *s, struct store_txn *txn,
                                 const struct point_id *from, bool payloads, struct errbuf *why);
