@@ -9,7 +9,9 @@
  *     the farthest that it found (as in PLAID, Santhanam et al., 2022)
  *     the best of them -> compared whole (index/max_sim.h)
  *
- * Where there are few rows, or few that a filter lets through, all are compared. */
+ * The more rows there are, the more of them look alike by their finds. So both counts grow with the
+ * root of the segment's size (bench/colbert.py). Where there are few rows, or few that a filter
+ * lets through, all are compared. */
 #include "base/mem.h"
 #include "index/max_sim.h"
 #include "index/scan.h"
@@ -17,7 +19,9 @@
 
 #include <assert.h>
 #include <inttypes.h>
+#include <math.h>
 #include <stdlib.h>
+#include <sys/param.h>
 
 /* What each vector of the query looks for at least, and how many finds there may be in all. */
 #define NEAREST_MIN 64u
@@ -25,6 +29,9 @@
 /* Rows that are compared whole, for each hit that is asked for, and at least. */
 #define WHOLE_PER_HIT 8u
 #define WHOLE_MIN 128u
+/* Times the root of the rows; and the root of the vectors for each that is looked for. */
+#define WHOLE_PER_ROOT 4
+#define ROOT_PER_NEAREST 12
 
 /* A row that one vector of the query has found. */
 struct find {
@@ -262,9 +269,15 @@ static double sum_of(const struct multi_search *m, size_t begin, size_t end, dou
     return sum;
 }
 
+static size_t allowed_rows(const struct multi_search *m)
+{
+    return m->q->filter == NULL ? m->s->m.rows : m->q->filter->allowed_len;
+}
+
 static enum shoal_err compare_found(struct multi_search *m, struct errbuf *why)
 {
-    const size_t whole = m->q->k * WHOLE_PER_HIT > WHOLE_MIN ? m->q->k * WHOLE_PER_HIT : WHOLE_MIN;
+    const size_t whole = MAX(MAX(m->q->k * WHOLE_PER_HIT, WHOLE_MIN),
+                             (size_t)(WHOLE_PER_ROOT * sqrt((double)allowed_rows(m))));
     struct scan_hit *room = mem_array(whole, sizeof(*room));
     struct topk rows;
     double floors = 0;
@@ -295,6 +308,7 @@ static size_t nearest_len(const struct multi_search *m)
 {
     size_t k = m->q->k > NEAREST_MIN ? m->q->k : NEAREST_MIN;
     k = m->q->ef > k ? m->q->ef : k;
+    k = MAX(k, (size_t)sqrt(segment__space_items(&m->s->m.spaces[m->i])) / ROOT_PER_NEAREST);
     const size_t most = FINDS_MAX / m->vectors_len > NEAREST_MIN ? FINDS_MAX / m->vectors_len
                                                                  : NEAREST_MIN;
     k = k < most ? k : most;
@@ -333,8 +347,7 @@ done:
 /* Whether all rows that count may as well be compared. */
 static bool has_few_rows(const struct multi_search *m)
 {
-    const size_t rows = m->q->filter == NULL ? m->s->m.rows : m->q->filter->allowed_len;
-    return rows <= WHOLE_MIN + m->q->k * WHOLE_PER_HIT;
+    return allowed_rows(m) <= WHOLE_MIN + m->q->k * WHOLE_PER_HIT;
 }
 
 enum shoal_err segment_search_multi(const struct segment *s, uint32_t space, const float *vectors,
