@@ -12,6 +12,7 @@
  * A random sample is the k rows with the highest random scores. Once it has k, it jumps to the next
  * row whose score would beat the last of them (Li's algorithm L for reservoirs, 1994). */
 #include "base/mem.h"
+#include "base/order.h"
 #include "base/page_faults.h"
 #include "shard/shard_search.h"
 
@@ -151,13 +152,6 @@ static enum shoal_err scan_segment(struct scoring *c, size_t i, const struct ind
     return SHOAL_OK;
 }
 
-static int compare_ordinals(const void *a, const void *b)
-{
-    const uint32_t x = *(const uint32_t *)a;
-    const uint32_t y = *(const uint32_t *)b;
-    return (x > y) - (x < y);
-}
-
 /* Appends what the index finds near a vector. */
 static enum shoal_err add_candidates(struct scoring *c, size_t i, const struct index_filter *f,
                                      const float *vector, size_t *len, struct errbuf *why)
@@ -212,7 +206,7 @@ static enum shoal_err walk_segment(struct scoring *c, size_t i, const struct ind
             return rc;
         }
     }
-    qsort(c->candidates, len, sizeof(*c->candidates), compare_ordinals);
+    qsort(c->candidates, len, sizeof(*c->candidates), order_u32);
     for (size_t j = 0; j < len; j++) {
         const uint32_t at = c->candidates[j];
         uint32_t words;

@@ -5,6 +5,7 @@
  * matches nothing. Without a text index words are runs of letters and digits in any case, as in
  * Qdrant since 1.20. A text that contains the bytes asked for also matches, even within a word, as
  * in earlier versions. */
+#include "base/scan.h"
 #include "base/scope.h"
 #include "base/work.h"
 #include "shard/filter/filter_parser.h"
@@ -45,11 +46,6 @@ static enum shoal_err parse_phrase(struct filter_parser *p, struct json_value v,
     return parse_text(p, v, test);
 }
 
-static bool is_space(char c)
-{
-    return c == ' ' || (c >= '\t' && c <= '\r');
-}
-
 static enum shoal_err parse_any(struct filter_parser *p, struct json_value v, void *test)
 {
     struct wanted_words *words = test;
@@ -66,7 +62,7 @@ static enum shoal_err parse_any(struct filter_parser *p, struct json_value v, vo
     words->texts = list;
     for (size_t at = 0; at < text.len;) {
         const size_t begin = at;
-        while (at < text.len && !is_space(text.data[at])) {
+        while (at < text.len && !char_is_space(text.data[at])) {
             at++;
         }
         if (at > begin) {

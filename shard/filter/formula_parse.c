@@ -8,8 +8,6 @@
 #include <assert.h>
 #include <math.h>
 
-#define QUOTE_MAX 80
-
 #define MIDPOINT_DEFAULT 0.5
 #define SCALE_DEFAULT 1.0
 
@@ -37,11 +35,6 @@ static enum shoal_err wrong(const struct formula_parser *p, struct json_value v,
 {
     return err_set(p->why, SHOAL_EPARSE, "must be %s, not %s", wanted,
                    json_kind_name(json_kind(v)));
-}
-
-static int quoted(struct slice s)
-{
-    return (int)(s.len < QUOTE_MAX ? s.len : QUOTE_MAX);
 }
 
 bool formula_take(const struct formula_part *part, struct json_value v, double *number,
@@ -93,7 +86,7 @@ static bool parse_score(struct slice name, uint64_t *source)
 static enum shoal_err refuse_name(const struct formula_parser *p, struct slice name)
 {
     return err_set(p->why, SHOAL_EINVAL, "failed to parse variable ID %.*s: Invalid reserved word",
-                   quoted(name), name.data);
+                   json_quote_len(name), name.data);
 }
 
 static enum shoal_err parse_path(const struct formula_parser *p, struct slice text,
@@ -140,7 +133,7 @@ static enum shoal_err parse_defaults(struct formula_parser *p, struct json_value
     for (struct json_iter it = json_iter(v); json_next(&it, &key, &member);) {
         enum shoal_err rc = take_fallback(p, key, member, &p->fallbacks[p->fallbacks_len]);
         if (rc != SHOAL_OK) {
-            return err_at(p->why, rc, "%.*s", quoted(key), key.data);
+            return err_at(p->why, rc, "%.*s", json_quote_len(key), key.data);
         }
         p->fallbacks_len++;
     }
@@ -224,7 +217,7 @@ static enum shoal_err parse_moment(const struct formula_parser *p, struct json_v
         return wrong(p, v, "a date (RFC 3339)");
     }
     if (!formula_take(out, v, &out->number, NULL)) {
-        return err_set(p->why, SHOAL_EINVAL, "failed to parse date-time %.*s", quoted(text),
+        return err_set(p->why, SHOAL_EINVAL, "failed to parse date-time %.*s", json_quote_len(text),
                        text.data);
     }
     out->op = FORMULA_CONSTANT;
@@ -330,7 +323,8 @@ static enum shoal_err check_keys(const struct formula_parser *p, struct json_val
             i++;
         }
         if (i == 4 || keys[i] == NULL) {
-            return err_set(p->why, SHOAL_EPARSE, "unknown key \"%.*s\"", quoted(key), key.data);
+            return err_set(p->why, SHOAL_EPARSE, "unknown key \"%.*s\"", json_quote_len(key),
+                           key.data);
         }
     }
     return SHOAL_OK;
