@@ -240,19 +240,11 @@ enum shoal_err ssh_signature_make(struct slice private_key, const char *purpose,
     uint8_t seed[SSH_KEY_BYTES];
     uint8_t signature[SIGNATURE_BYTES];
     struct ssh_public_key key;
-    struct buf bytes;
-    buf_init(&bytes, DECODED_MAX);
-    enum shoal_err rc = parse_private(private_key, seed, &key, why);
-    if (rc != SHOAL_OK) {
-        goto done;
-    }
-    rc = put_signed(&bytes, purpose, message);
-    if (rc != SHOAL_OK) {
-        goto done;
-    }
+    SCOPED(buf_release) struct buf bytes = buf_make(DECODED_MAX);
+    TRY(parse_private(private_key, seed, &key, why));
+    TRY(put_signed(&bytes, purpose, message));
     if (!sign(&key, seed, buf_slice(&bytes), signature)) {
-        rc = err_set(why, SHOAL_EPARSE, "the private key is damaged");
-        goto done;
+        return err_set(why, SHOAL_EPARSE, "the private key is damaged");
     }
     buf_reset(&bytes);
     (void)buf_append_slice(&bytes, SLICE_LIT(SIGNATURE_MAGIC));
@@ -260,10 +252,7 @@ enum shoal_err ssh_signature_make(struct slice private_key, const char *purpose,
     put_terms(&bytes, purpose);
     put_parts(&bytes, SLICE_LIT(SIGNATURE_HEAD), slice_make(signature, sizeof(signature)));
     base64_encode(buf_slice(&bytes), out);
-    rc = bytes.failed != SHOAL_OK ? bytes.failed : out->failed;
-done:
-    buf_release(&bytes);
-    return rc;
+    return bytes.failed != SHOAL_OK ? bytes.failed : out->failed;
 }
 
 static enum shoal_err verify_decoded(struct slice bytes, const char *purpose, struct slice message,
@@ -281,27 +270,19 @@ static enum shoal_err verify_decoded(struct slice bytes, const char *purpose, st
         !take_literal(&signature, SLICE_LIT(SIGNATURE_HEAD)) || signature.len != SIGNATURE_BYTES) {
         return SHOAL_EPARSE;
     }
-    struct buf data;
-    buf_init(&data, DECODED_MAX);
-    enum shoal_err rc = put_signed(&data, purpose, message);
-    if (rc == SHOAL_OK &&
-        (!slice_is(stated_purpose, purpose) || !is_signed(signer, buf_slice(&data), signature))) {
-        rc = SHOAL_ECORRUPT;
+    SCOPED(buf_release) struct buf data = buf_make(DECODED_MAX);
+    TRY(put_signed(&data, purpose, message));
+    if (!slice_is(stated_purpose, purpose) || !is_signed(signer, buf_slice(&data), signature)) {
+        return SHOAL_ECORRUPT;
     }
-    buf_release(&data);
-    return rc;
+    return SHOAL_OK;
 }
 
 enum shoal_err ssh_signature_verify(struct slice signature, const char *purpose,
                                     struct slice message, struct ssh_public_key *signer)
 {
-    struct arena arena;
     struct slice bytes;
-    arena_init(&arena, DECODED_MAX);
-    enum shoal_err rc = base64_decode(signature, &arena, &bytes, NULL);
-    if (rc == SHOAL_OK) {
-        rc = verify_decoded(bytes, purpose, message, signer);
-    }
-    arena_release(&arena);
-    return rc;
+    SCOPED(arena_release) struct arena arena = arena_make(DECODED_MAX);
+    TRY(base64_decode(signature, &arena, &bytes, NULL));
+    return verify_decoded(bytes, purpose, message, signer);
 }
