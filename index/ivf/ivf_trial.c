@@ -65,11 +65,7 @@ enum shoal_err ivf_trial_init(struct ivf_trial *t, const struct ivf_assignment *
     *t = (struct ivf_trial){ .a = a,
                              .built = built,
                              .rows = { .rows = a->len, .distance = a->config->distance } };
-    const enum shoal_err rc = codes_open(&t->codes, a->config, a->len,
-                                         slice_make(built->codes, built->codes_len), why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
+    TRY(codes_open(&t->codes, a->config, a->len, slice_make(built->codes, built->codes_len), why));
     t->query_len = code__round_up(t->codes.ops->query_len(t->codes.dim), CACHE_LINE);
     t->queries = mem_aligned(TRIAL_QUESTIONS * t->query_len);
     if (t->queries == NULL) {
@@ -113,10 +109,7 @@ static enum shoal_err ask(const struct ivf_trial *t, const struct ivf *ivf, uint
         };
         struct trial_hits hits;
         shortlist_init(&hits.best, q.k, hits.room);
-        const enum shoal_err rc = ivf__search_counting(ivf, &space, &q, &hits.best, &work, why);
-        if (rc != SHOAL_OK) {
-            return rc;
-        }
+        TRY(ivf__search_counting(ivf, &space, &q, &hits.best, &work, why));
         shortlist_trim(&hits.best);
         for (size_t j = 0; j < hits.best.len; j++) {
             found += hits.best.keys[j] <= t->truth[i];

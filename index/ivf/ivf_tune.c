@@ -38,16 +38,12 @@ static enum shoal_err choose_bits(const struct ivf_trial *t, struct ivf_source *
 {
     const uint32_t dim = t->codes.dim;
     for (;;) {
-        enum shoal_err rc = ivf_trial_run(t, RECALL, out, why);
-        if (rc != SHOAL_OK || source->bits == dim ||
-            out->codes_cost <= CODES_TO_SKETCHES_MAX * out->sketches_cost) {
-            return rc;
+        TRY(ivf_trial_run(t, RECALL, out, why));
+        if (source->bits == dim || out->codes_cost <= CODES_TO_SKETCHES_MAX * out->sketches_cost) {
+            return SHOAL_OK;
         }
         source->bits = 2 * source->bits < dim ? 2 * source->bits : dim;
-        rc = ivf__write(source, built, why);
-        if (rc != SHOAL_OK) {
-            return rc;
-        }
+        TRY(ivf__write(source, built, why));
     }
 }
 
@@ -63,25 +59,18 @@ static enum shoal_err add_links(const struct ivf_trial *t, struct index_built *b
                                 struct errbuf *why)
 {
     const struct ivf_assignment *a = t->a;
-    uint32_t *links = mem_array(a->len, IVF_LINKS * sizeof(*links));
+    SCOPED(mem_free) uint32_t *links = mem_array(a->len, IVF_LINKS * sizeof(*links));
     if (links == NULL) {
         return err_set(why, SHOAL_ENOMEM, "out of memory for the links of %zu rows", a->len);
     }
     void *ivf = NULL;
-    enum shoal_err rc = index__ivf.open(a->config, &t->rows,
-                                        slice_make(built->bytes, built->bytes_len), &ivf, why);
-    if (rc != SHOAL_OK) {
-        goto done;
-    }
-    rc = ivf__find_links(ivf, &t->codes, a->config->threads, a->cancel, links, why);
+    TRY(index__ivf.open(a->config, &t->rows, slice_make(built->bytes, built->bytes_len), &ivf,
+                        why));
+    const enum shoal_err rc = ivf__find_links(ivf, &t->codes, a->config->threads, a->cancel, links,
+                                              why);
     index__ivf.close(ivf);
-    if (rc != SHOAL_OK) {
-        goto done;
-    }
-    rc = ivf__write_links(a, links, built, why);
-done:
-    mem_free(links);
-    return rc;
+    TRY(rc);
+    return ivf__write_links(a, links, built, why);
 }
 
 /* Returns 0 if the links do not pay. The neighbours of a stored row are nearer to each other than
@@ -102,46 +91,28 @@ static enum shoal_err choose_links(const struct ivf_trial *t, const struct ivf_o
         !links_fit(built)) {
         return SHOAL_OK;
     }
-    enum shoal_err rc = add_links(t, built, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
+    TRY(add_links(t, built, why));
     struct ivf_outcome with;
     const double recall = fmin(without->recall, RECALL);
-    rc = ivf_trial_run(t, recall, &with, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
+    TRY(ivf_trial_run(t, recall, &with, why));
     *gain = with.recall >= recall ? gain_of(without, with) : 0;
     return ivf__write_gain(*gain, built, why);
 }
 
+SCOPE_VALUE(struct ivf_trial, ivf_trial_release);
+
 enum shoal_err ivf__tune(struct ivf_source source, struct index_built *built, struct errbuf *why)
 {
     const struct ivf_assignment *a = source.a;
-    enum shoal_err rc = codes_build(a->config, source.spill, a->vectors, a->len, built->order,
-                                    a->cancel, &built->codes, &built->codes_len, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    struct ivf_trial trial;
+    TRY(codes_build(a->config, source.spill, a->vectors, a->len, built->order, a->cancel,
+                    &built->codes, &built->codes_len, why));
+    SCOPED(ivf_trial_release) struct ivf_trial trial = { .a = NULL };
     struct ivf_outcome without;
     double gain = 0;
-    rc = ivf_trial_init(&trial, a, built, why);
-    if (rc != SHOAL_OK) {
-        goto done;
-    }
-    rc = choose_bits(&trial, &source, built, &without, why);
-    if (rc != SHOAL_OK) {
-        goto done;
-    }
-    rc = choose_links(&trial, &without, built, &gain, why);
-    if (rc != SHOAL_OK) {
-        goto done;
-    }
+    TRY(ivf_trial_init(&trial, a, built, why));
+    TRY(choose_bits(&trial, &source, built, &without, why));
+    TRY(choose_links(&trial, &without, built, &gain, why));
     log_debug("lists tuned", LOG_U64("rows", a->len), LOG_U64("sketch_bits", source.bits),
               LOG_F64("nprobe", without.nprobe), LOG_F64("gain_of_links", gain));
-done:
-    ivf_trial_release(&trial);
-    return rc;
+    return SHOAL_OK;
 }

@@ -110,10 +110,7 @@ static enum shoal_err write_sketches(const struct ivf_source *source, struct ind
     const size_t lists = a->ivf->lists;
     const size_t places = (1 + a->hosts) * a->len;
     const struct ivf_layout at = ivf__layout((const void *)out->bytes, version);
-    enum shoal_err rc = format_add_sketches(out, source->spill, version, at.len, &sketches, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
+    TRY(format_add_sketches(out, source->spill, version, at.len, &sketches, why));
     uint32_t *place_of = mem_array(places + lists + 1 + dim, sizeof(*place_of));
     if (place_of == NULL) {
         return err_set(why, SHOAL_ENOMEM, "out of memory for sketches");
@@ -139,7 +136,7 @@ static enum shoal_err write_sketches(const struct ivf_source *source, struct ind
                                               .lists = lists,
                                               .spill = source->spill,
                                               .centre = at.centroids < at.guests ? centre : NULL };
-    rc = sketch_lists_write(a->config, &from, a->cancel, sketches, why);
+    const enum shoal_err rc = sketch_lists_write(a->config, &from, a->cancel, sketches, why);
     mem_free(place_of);
     return rc;
 }
@@ -160,19 +157,13 @@ enum shoal_err ivf__write_links(const struct ivf_assignment *a, const uint32_t *
     h->params[IVF_PARAM_GAIN] = IVF_GAIN_UNIT;
     const struct ivf_layout at = ivf__layout(h, h->version);
     char *sketches = NULL;
-    enum shoal_err rc = format_resize_sketches(out, at.len, &sketches, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
+    TRY(format_resize_sketches(out, at.len, &sketches, why));
     memcpy(sketches + at.links, links, a->len * IVF_LINKS * sizeof(*links));
     if (at.link_sketches == 0) {
         return SHOAL_OK;
     }
-    rc = sketch_rows_write(a->config, a->vectors, a->len, out->order, a->cancel,
-                           sketches + at.link_sketches, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
+    TRY(sketch_rows_write(a->config, a->vectors, a->len, out->order, a->cancel,
+                          sketches + at.link_sketches, why));
     const struct sketch_frame frame = sketch_frame_at(sketches + at.link_sketches, a->config->dim);
     float *centre = memcpy(sketches + at.link_centre, frame.centre, frame.dim * sizeof(float));
     rotation_apply(frame.rotation, centre, frame.dim);
