@@ -89,21 +89,20 @@ static enum shoal_err take_socket(struct activation *a, int fd, struct activatio
 static enum shoal_err take_sockets(struct activation *a, long count, struct errbuf *why)
 {
     const char *names = getenv("LISTEN_FDNAMES");
-    enum shoal_err rc = SHOAL_OK;
     if (count > ACTIVATION_PORTS) {
         return err_set(why, SHOAL_EINVAL,
                        "LISTEN_FDS: %ld sockets; give one for HTTP, and at most one more for NNG",
                        count);
     }
     names = names == NULL ? "" : names;
-    for (int i = 0; i < count && rc == SHOAL_OK; i++) {
+    for (int i = 0; i < count; i++) {
         const struct slice name = slice_make(names, strcspn(names, ":"));
         const bool is_nng = slice_is(name, "nng") || (i == 1 && !slice_is(name, "http"));
         names += name.len + (names[name.len] == ':' ? 1 : 0);
-        rc = take_socket(a, FIRST_FD + i, &a->sockets[is_nng ? ACTIVATION_NNG : ACTIVATION_HTTP],
-                         why);
+        TRY(take_socket(a, FIRST_FD + i, &a->sockets[is_nng ? ACTIVATION_NNG : ACTIVATION_HTTP],
+                        why));
     }
-    return rc;
+    return SHOAL_OK;
 }
 
 static long read_number(const char *variable)
