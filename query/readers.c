@@ -210,22 +210,15 @@ enum shoal_err readers_prepare_op(struct op *op, struct arena *arena, struct rea
     }
     const uint32_t len = op_payloads_len(op->kind, op->points_len);
     struct slice *payloads = arena_array(arena, len, sizeof(*payloads));
-    if (payloads == NULL) {
-        return SHOAL_ENOMEM;
-    }
+    TRY_ALLOC(payloads);
     for (uint32_t i = 0; i < len; i++) {
-        struct json_doc *doc = NULL;
+        SCOPED(json_free) struct json_doc *doc = NULL;
         payloads[i] = op->payloads[i];
-        enum shoal_err rc = may_name_readers(payloads[i]) ? json_parse(payloads[i], &doc, why)
-                                                          : SHOAL_OK;
-        if (doc != NULL) {
-            rc = op->kind == OP_MERGE_PAYLOAD || op->kind == OP_DELETE_PAYLOAD
-                     ? check_paths(op->kind, json_root(doc), arena, why)
-                     : prepare_payload(json_root(doc), arena, &payloads[i], out, why);
-        }
-        json_free(doc);
-        if (rc != SHOAL_OK) {
-            return rc;
+        if (may_name_readers(payloads[i])) {
+            TRY(json_parse(payloads[i], &doc, why));
+            TRY(op->kind == OP_MERGE_PAYLOAD || op->kind == OP_DELETE_PAYLOAD
+                    ? check_paths(op->kind, json_root(doc), arena, why)
+                    : prepare_payload(json_root(doc), arena, &payloads[i], out, why));
         }
     }
     op->payloads = payloads;
