@@ -71,20 +71,16 @@ enum shoal_err filter_rows_cached(struct shard *s, const struct filter *f,
                                   struct filter_trace *trace, struct errbuf *why)
 {
     const struct generation *of_key = *g;
-    struct buf key;
-    enum shoal_err rc = SHOAL_OK;
-    buf_init(&key, KEY_BYTES_MAX);
+    SCOPED(buf_release) struct buf key = buf_make(KEY_BYTES_MAX);
     struct cached_rows *e = make_key(s, f, forms->listed_max, *g, &key);
     *trace = (struct filter_trace){ .asked = 0 };
     if (!look_up(e, &key, out)) {
-        rc = filter_rows(s, f, forms, deadline_ns, g, out, trace, why);
+        TRY(filter_rows(s, f, forms, deadline_ns, g, out, trace, why));
         /* Only what has an empty trace is kept, so a plan is the same with and without the cache.
          */
-        if (rc == SHOAL_OK && *g == of_key && trace->asked == 0 && trace->unindexed == 0 &&
-            trace->tenants == 0) {
+        if (*g == of_key && trace->asked == 0 && trace->unindexed == 0 && trace->tenants == 0) {
             keep(e, &key, out);
         }
     }
-    buf_release(&key);
-    return rc;
+    return SHOAL_OK;
 }

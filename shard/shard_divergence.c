@@ -49,11 +49,8 @@ static enum shoal_err mix_point(struct digesting *d, const struct state_seen *se
     uint8_t key[POINT_ID_KEY_MAX];
     uint8_t version[8];
     struct slice attachment;
-    const enum shoal_err rc = state_attachment_get(d->view.state, d->view.txn, &seen->id,
-                                                   &d->attachment, &attachment, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
+    TRY(state_attachment_get(d->view.state, d->view.txn, &seen->id, &d->attachment, &attachment,
+                             why));
     bytes_put_le64(version, seen->point.version);
     mix(d, key, point_id_key(&seen->id, key));
     mix(d, version, sizeof(version));
@@ -81,12 +78,9 @@ static enum shoal_err take_digest(struct shard *s, uint64_t deadline_ns, struct 
                                   struct errbuf *why)
 {
     struct digesting d = { .shard = s };
-    enum shoal_err rc = shard__view_begin_long(s, &d.view, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
+    TRY(shard__view_begin_long(s, &d.view, why));
     arena_init(&d.arena, POINT_BYTES_MAX);
-    rc = mix_points(&d, deadline_ns, why);
+    const enum shoal_err rc = mix_points(&d, deadline_ns, why);
     out->index = d.view.g->applied;
     out->points = d.view.g->points;
     out->hash = d.hash;
@@ -103,11 +97,8 @@ enum shoal_err shard_digest(struct shard *s, uint64_t deadline_ns, struct shard_
     struct rlog_status status;
     uint64_t seen = 0;
     *out = (struct shard_digest){ .index = 0 };
-    enum shoal_err rc = shard__check_health(s, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    rc = shard_catch_up(s, &latest, deadline_ns, &seen, why);
+    TRY(shard__check_health(s, why));
+    enum shoal_err rc = shard_catch_up(s, &latest, deadline_ns, &seen, why);
     if (shard_has_diverged(s, why)) {
         return SHOAL_ECORRUPT;
     }

@@ -46,10 +46,7 @@ static enum shoal_err put_note(void *arg, struct store_txn *txn, struct errbuf *
 {
     const struct erasure_note *n = arg;
     struct state_meta meta;
-    const enum shoal_err rc = state_meta_get(n->s->state, txn, &meta, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
+    TRY(state_meta_get(n->s->state, txn, &meta, why));
     const bool is_done = atomic_load(&n->s->removed_index) <= n->through;
     meta.unerased_s = !n->has_ended ? ERASURE_BEGUN : is_done ? ERASURE_DONE : n->unerased_s;
     return state_meta_put(n->s->state, txn, &meta, why);
@@ -88,13 +85,10 @@ static enum shoal_err erase_text(struct shard *s, uint64_t applied, const struct
                                  struct errbuf *why)
 {
     const uint64_t removed = atomic_load(&s->removed_index);
-    enum shoal_err rc = word_upkeep_has_dead(s) ? word_upkeep_compact(s, wait, why) : SHOAL_OK;
-    rc = rc == SHOAL_OK ? state_trim(s->state, why) : rc;
-    rc = rc == SHOAL_OK ? store_wipe(state_store(s->state), wait, why) : rc;
-    return rc == SHOAL_OK
-               ? rlog_erase(s->rlog, removed != 0 && removed < applied ? removed : applied, wait,
-                            why)
-               : rc;
+    TRY(word_upkeep_has_dead(s) ? word_upkeep_compact(s, wait, why) : SHOAL_OK);
+    TRY(state_trim(s->state, why));
+    TRY(store_wipe(state_store(s->state), wait, why));
+    return rlog_erase(s->rlog, removed != 0 && removed < applied ? removed : applied, wait, why);
 }
 
 static enum shoal_err erase(struct shard *s, enum erase_scope scope, const struct wipe_wait *wait,

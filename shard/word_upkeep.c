@@ -94,16 +94,13 @@ static enum shoal_err save(struct word_step *t, struct errbuf *why)
     struct shard *s = t->s;
     struct word_segment *made = t->segment;
     struct shard_room room;
-    enum shoal_err rc = shard__room_begin(s, t->compact_to != 0 ? made->head.bytes : 0, &room, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
+    TRY(shard__room_begin(s, t->compact_to != 0 ? made->head.bytes : 0, &room, why));
     if (room.bytes < made->head.bytes) {
         shard__room_end(s, &room);
         return err_set(why, SHOAL_EFULL, "the disk has no room for a word segment of %u bytes",
                        (unsigned)made->head.bytes);
     }
-    rc = word_segment_save(made, &s->words.files, &t->segment, why);
+    const enum shoal_err rc = word_segment_save(made, &s->words.files, &t->segment, why);
     shard__room_end(s, &room);
     word_segment_unref(made);
     /* Reading the file back spares the first search for each word its page faults and checks. */
@@ -129,24 +126,18 @@ static enum shoal_err trim_piece(void *arg, struct store_txn *txn, struct errbuf
 {
     struct word_step *t = arg;
     t->left = TRIM_ENTRIES;
-    enum shoal_err rc = state_fields_load(t->s->state, txn, &t->arena, &t->fields, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    rc = postings_trim_words(t->s->state, txn, &t->fields, &t->left, why);
+    TRY(state_fields_load(t->s->state, txn, &t->arena, &t->fields, why));
+    TRY(postings_trim_words(t->s->state, txn, &t->fields, &t->left, why));
     /* An index may have been replaced since, which leaves its old postings to no field. */
-    return rc == SHOAL_OK ? postings_trim(t->s->state, txn, &t->fields, &t->left, why) : rc;
+    return postings_trim(t->s->state, txn, &t->fields, &t->left, why);
 }
 
 /* Each piece gives its room back at once, so that a kill leaves no more than a piece unreturned. */
 static enum shoal_err trim(struct word_step *t, struct errbuf *why)
 {
     struct shard *s = t->s;
-    enum shoal_err rc = store_write_freeing(state_store(s->state), trim_piece, t, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    rc = store_release_free(state_store(s->state), &t->wait, why);
+    TRY(store_write_freeing(state_store(s->state), trim_piece, t, why));
+    const enum shoal_err rc = store_release_free(state_store(s->state), &t->wait, why);
     atomic_store(&s->words.has_old_postings, rc != SHOAL_OK || t->left == 0);
     return rc;
 }

@@ -84,16 +84,13 @@ static enum shoal_err try_edit(struct write_survey *v, const struct shard_view *
     struct slice edited;
     struct arena scratch;
     struct buf text;
-    enum shoal_err rc = state_payload_get(view->state, view->txn, id, &old, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
+    TRY(state_payload_get(view->state, view->txn, id, &old, why));
     v->edit_credit += EDIT_POINT_STEPS + EDIT_BYTE_STEPS * old.len;
     struct work_meter meter = { .steps_max = v->edit_credit };
     arena_init(&scratch, FILTER_LOOKUP_BYTES_MAX);
     buf_init(&text, RLOG_ENTRY_MAX);
     work_begin(&meter);
-    rc = payload_edit_run(&v->edit, old, &scratch, &text, &edited, why);
+    enum shoal_err rc = payload_edit_run(&v->edit, old, &scratch, &text, &edited, why);
     /* A payload that grows too large is refused when the op is applied. */
     rc = work_end(&meter, rc == SHOAL_ETOOBIG ? SHOAL_OK : rc, why);
     buf_release(&text);
@@ -176,13 +173,10 @@ static enum shoal_err run_pass(struct write_survey *v, pass_fn *pass, bool is_br
     struct shard_view view;
     struct work_meter meter = { .steps_max = is_brief ? BRIEF_STEPS : 0 };
     *is_done = false;
-    enum shoal_err rc = is_brief ? shard__view_begin(v->shard, &view, why)
-                                 : shard__view_begin_long(v->shard, &view, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
+    TRY(is_brief ? shard__view_begin(v->shard, &view, why)
+                 : shard__view_begin_long(v->shard, &view, why));
     work_begin(&meter);
-    rc = work_end(&meter, pass(v, &view, why), why);
+    const enum shoal_err rc = work_end(&meter, pass(v, &view, why), why);
     if (rc == SHOAL_OK) {
         v->applied = view.g->applied;
         *is_done = true;
@@ -236,22 +230,19 @@ enum shoal_err write_survey_run(struct write_survey *v, uint64_t deadline_ns, st
     pass_fn *const pass = op->points_len == 0 ? walk : evaluate_changed;
     uint64_t seen = 0;
     bool is_done = op->filter == NULL;
-    enum shoal_err rc = take_op(v, why);
+    TRY(take_op(v, why));
     const bool is_plain = !v->has_costly_edit && filter_weight(op->filter) <= PLAIN_WEIGHT_MAX;
     v->is_counted = op->points_len == 0;
-    if (rc == SHOAL_OK && is_plain && !is_done) {
-        rc = run_pass(v, pass, true, &is_done, why);
+    if (is_plain && !is_done) {
+        TRY(run_pass(v, pass, true, &is_done, why));
     }
-    if (rc != SHOAL_OK || (is_plain && is_done)) {
-        return rc;
+    if (is_plain && is_done) {
+        return SHOAL_OK;
     }
     /* The entry will not see the writes that were acknowledged before it, so the survey must. */
-    rc = shard_catch_up(v->shard, &acknowledged, deadline_ns, &seen, why);
-    if (rc == SHOAL_OK && op->filter != NULL) {
-        rc = run_pass(v, pass, false, &is_done, why);
-    }
-    if (rc != SHOAL_OK) {
-        return rc;
+    TRY(shard_catch_up(v->shard, &acknowledged, deadline_ns, &seen, why));
+    if (op->filter != NULL) {
+        TRY(run_pass(v, pass, false, &is_done, why));
     }
     v->is_resolved = op->filter != NULL && v->matches <= RESOLVED_POINTS_MAX;
     if (v->matches > RESOLVED_POINTS_MAX && !is_plain) {

@@ -204,12 +204,8 @@ static enum shoal_err find_closed(struct lookup *l, const struct filter_conditio
         .lookup = l, .condition = condition, .closed.arena = arena, .unknown.arena = arena
     };
     struct rows unknown;
-    enum shoal_err rc = postings_values(&l->postings, field->number, slice_make(NULL, 0), see_id,
-                                        &c, why);
-    rc = rc == SHOAL_OK ? verdict__checked(rows_union_finish(&c.unknown, &unknown), why) : rc;
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
+    TRY(postings_values(&l->postings, field->number, slice_make(NULL, 0), see_id, &c, why));
+    TRY(verdict__checked(rows_union_finish(&c.unknown, &unknown), why));
     if (asks) {
         c.rc = close_row(&c, l->rows); /* No point has this row, but an empty set is not cached. */
         rows_each_between(&unknown, 0, l->rows, ask_row, &c);
@@ -238,10 +234,7 @@ static enum shoal_err look_up(struct lookup *l, const struct filter_condition *c
     if (field->type != FIELD_KEYWORD || l->nested.len > 0) {
         return SHOAL_OK;
     }
-    enum shoal_err rc = state_meta_get(p->state, p->txn, &meta, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
+    TRY(state_meta_get(p->state, p->txn, &meta, why));
     digest_init(&d);
     digest_update(&d, of->rules->digest, DIGEST_HEX_LEN);
     digest_update(&d, of->opens.data, of->opens.len);
@@ -249,12 +242,12 @@ static enum shoal_err look_up(struct lookup *l, const struct filter_condition *c
     if (caches && range_cache_get(p->ranges, &key, p->arena, &rows)) {
         *out = verdict_exact(rows);
     } else {
-        rc = find_closed(l, c, field, caches, out, why);
-        if (rc == SHOAL_OK && caches) {
+        TRY(find_closed(l, c, field, caches, out, why));
+        if (caches) {
             range_cache_put(p->ranges, &key, &out->sure);
         }
     }
-    return rc == SHOAL_OK ? verdict__checked(verdict__not(p->arena, out, out), why) : rc;
+    return verdict__checked(verdict__not(p->arena, out, out), why);
 }
 
 const struct filter_condition_kind filter_condition_path_rules = {

@@ -14,7 +14,7 @@ enum shoal_err rlog_erase(struct rlog *log, uint64_t through, const struct wipe_
 {
     for (unsigned polls = 0; polls < CUT_POLLS; polls++) {
         mutex_lock(&log->mutex);
-        enum shoal_err rc = rlog_core_erase(&log->core, through, polls < LAG_POLLS);
+        const enum shoal_err rc = rlog_core_erase(&log->core, through, polls < LAG_POLLS);
         rlog__run(log);
         rlog__deliver(log);
         mutex_unlock(&log->mutex);
@@ -24,10 +24,7 @@ enum shoal_err rlog_erase(struct rlog *log, uint64_t through, const struct wipe_
         if (rc != SHOAL_EBUSY) {
             return rc;
         }
-        rc = wipe_pause(wait, WIPE_POLL_MS, why);
-        if (rc != SHOAL_OK) {
-            return rc;
-        }
+        TRY(wipe_pause(wait, WIPE_POLL_MS, why));
     }
     return err_set(why, SHOAL_EBUSY, "the log of group %" PRIu64 " could not be cut",
                    log->config.group);

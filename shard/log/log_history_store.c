@@ -4,6 +4,7 @@
 #include "base/bytes.h"
 #include "base/hash.h"
 #include "base/log.h"
+#include "base/scope.h"
 #include "shard/log/log_tables.h"
 
 #define CHECKSUM_LEN 8u
@@ -32,11 +33,8 @@ enum shoal_err log_history_load(struct log_store *s, uint64_t group, struct log_
     char key[LOG_HISTORY_KEY_LEN];
     struct slice value;
     *out = (struct log_history){ .index = 0 };
-    enum shoal_err rc = store_read_begin(log__store_file(s, &tables), &txn, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    rc = store_get(txn, tables->groups, log__history_key(key, group), &value);
+    TRY(store_read_begin(log__store_file(s, &tables), &txn, why));
+    const enum shoal_err rc = store_get(txn, tables->groups, log__history_key(key, group), &value);
     if (rc == SHOAL_OK && !decode(value, group, out)) {
         log_warn("the hashes of a log are damaged, and begin anew", LOG_U64("group", group));
         *out = (struct log_history){ .index = 0 };

@@ -4,6 +4,7 @@
  * election's time. So a leader that is to hand over calls the roll first, and chooses among those
  * that answer. A member whose transfer failed is passed over for a while. Proposals wait during a
  * transfer; afterwards they are taken, or sent to the new leader. */
+#include "base/scope.h"
 #include "shard/log/rlog_core_parts.h"
 
 #include <string.h>
@@ -217,10 +218,7 @@ enum shoal_err rlog_core_set_members(struct rlog_core *c, const struct raft_memb
         raft_node_wake(c->node, 0);
     }
     c->grows_until = c->grows_until == 0 ? c->ticks + GROW_TICKS : c->grows_until;
-    const enum shoal_err rc = rlog__refusal(c, &s);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
+    TRY(rlog__refusal(c, &s));
     c->rests = false;          /* a leader changes members once its own first entry is applied */
     if (c->first_index == 1) { /* who comes shall begin with the whole state */
         c->must_cut = true;

@@ -88,10 +88,7 @@ enum shoal_err word_segment_open(const struct word_files *files, uint64_t file,
     uint64_t len = 0;
     *out = NULL;
     path_of(files, file, path);
-    enum shoal_err rc = files->disk->size(files->disk->arg, path, &len, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
+    TRY(files->disk->size(files->disk->arg, path, &len, why));
     const int fd = open(path, O_RDONLY | O_CLOEXEC);
     if (fd < 0) {
         return err_errno(why, errno, "cannot open %s", path);
@@ -102,7 +99,7 @@ enum shoal_err word_segment_open(const struct word_files *files, uint64_t file,
     if (map == MAP_FAILED) {
         return err_errno(why, failure, "cannot map %s", path);
     }
-    rc = wrap(map, len, true, out, why);
+    const enum shoal_err rc = wrap(map, len, true, out, why);
     if (*out != NULL && name_of(*out) == file) {
         (*out)->file = file;
         (*out)->files = files;
@@ -128,9 +125,8 @@ enum shoal_err word_segment_save(struct word_segment *s, const struct word_files
     memcpy((char *)s->bytes, &s->head, sizeof(s->head));
     const uint64_t file = name_of(s);
     path_of(files, file, path);
-    const enum shoal_err rc = files->disk->write_whole(files->disk->arg, path, s->bytes,
-                                                       s->head.bytes, why);
-    return rc == SHOAL_OK ? word_segment_open(files, file, out, why) : rc;
+    TRY(files->disk->write_whole(files->disk->arg, path, s->bytes, s->head.bytes, why));
+    return word_segment_open(files, file, out, why);
 }
 
 struct word_segment *word_segment_ref(struct word_segment *s)

@@ -90,11 +90,8 @@ static enum shoal_err seek(const struct state *s, struct store_txn *txn, struct 
                            struct slice *key, struct slice *sealed, struct errbuf *why)
 {
     struct store_cursor *cursor = NULL;
-    enum shoal_err rc = store_cursor_open(txn, s->tables[STATE_META], &cursor, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    rc = store_cursor_seek(cursor, from, key, sealed);
+    TRY(store_cursor_open(txn, s->tables[STATE_META], &cursor, why));
+    const enum shoal_err rc = store_cursor_seek(cursor, from, key, sealed);
     store_cursor_close(cursor);
     return rc == SHOAL_OK && key->data[0] != from.data[0] ? SHOAL_ENOTFOUND : rc;
 }
@@ -216,25 +213,19 @@ static enum shoal_err remove_attachment(const struct state *s, struct store_txn 
     uint8_t dead[1 + sizeof(uint64_t)];
     uint64_t file[RECORD_LEN];
     uint64_t ledger[RECORD_LEN];
-    enum shoal_err rc = store_delete(txn, s->tables[STATE_META], value_key(id, &key), why);
+    const enum shoal_err rc = store_delete(txn, s->tables[STATE_META], value_key(id, &key), why);
     if (rc != SHOAL_ENOTFOUND) {
         return rc;
     }
-    rc = get_record(s, txn, file_key(id, &key), file, why);
-    if (rc != SHOAL_OK || file[FILE_BYTES] == 0) {
-        return rc;
+    TRY(get_record(s, txn, file_key(id, &key), file, why));
+    if (file[FILE_BYTES] == 0) {
+        return SHOAL_OK;
     }
-    rc = get_record(s, txn, LEDGER_KEY, ledger, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
+    TRY(get_record(s, txn, LEDGER_KEY, ledger, why));
     ledger[LEDGER_BYTES] -= file[FILE_BYTES];
-    rc = put_record(s, txn, LEDGER_KEY, ledger, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    rc = state__put(s, txn, STATE_META, dead_key(file[FILE_NUMBER], dead), SLICE_LIT(""), why);
-    return rc != SHOAL_OK ? rc : store_delete(txn, s->tables[STATE_META], file_key(id, &key), why);
+    TRY(put_record(s, txn, LEDGER_KEY, ledger, why));
+    TRY(state__put(s, txn, STATE_META, dead_key(file[FILE_NUMBER], dead), SLICE_LIT(""), why));
+    return store_delete(txn, s->tables[STATE_META], file_key(id, &key), why);
 }
 
 /* Makes the file that was just written the point's attachment. */
@@ -244,16 +235,13 @@ static enum shoal_err attach_file(const struct state *s, struct store_txn *txn,
 {
     struct attachment_cursor key;
     uint64_t ledger[RECORD_LEN];
-    enum shoal_err rc = remove_attachment(s, txn, id, why);
-    rc = rc != SHOAL_OK ? rc : get_record(s, txn, LEDGER_KEY, ledger, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
+    TRY(remove_attachment(s, txn, id, why));
+    TRY(get_record(s, txn, LEDGER_KEY, ledger, why));
     ledger[LEDGER_NEXT]++;
     ledger[LEDGER_BYTES] += file[FILE_BYTES];
-    rc = put_record(s, txn, LEDGER_KEY, ledger, why);
-    rc = rc != SHOAL_OK ? rc : put_record(s, txn, file_key(id, &key), file, why);
-    return rc != SHOAL_OK ? rc : state__raise_format(s, txn, why);
+    TRY(put_record(s, txn, LEDGER_KEY, ledger, why));
+    TRY(put_record(s, txn, file_key(id, &key), file, why));
+    return state__raise_format(s, txn, why);
 }
 
 /* A logged write must be applied, and was admitted by the free pages of LMDB too. So bytes whose
@@ -286,12 +274,9 @@ enum shoal_err state_attachment_check(const struct state *s, struct store_txn *t
     struct point_id id;
     struct slice value;
     struct buf room = { 0 };
-    enum shoal_err rc = seek_attachment(s, txn, at, &id, &value, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
+    TRY(seek_attachment(s, txn, at, &id, &value, why));
     move_past(&id, at);
-    rc = state_attachment_get(s, txn, &id, &room, &value, why);
+    const enum shoal_err rc = state_attachment_get(s, txn, &id, &room, &value, why);
     *bytes += value.len;
     buf_release(&room);
     return rc;
@@ -380,20 +365,17 @@ static enum shoal_err convert_next(void *arg, struct store_txn *txn, struct errb
     struct point_id id;
     struct slice value;
     uint64_t file[RECORD_LEN];
-    enum shoal_err rc = seek_attachment(u->s, txn, u->at, &id, &value, why);
-    while (rc == SHOAL_OK && value.len < STATE_SEAL_LEN + ATTACHMENT_FILE_BYTES_MIN) {
+    TRY(seek_attachment(u->s, txn, u->at, &id, &value, why));
+    while (value.len < STATE_SEAL_LEN + ATTACHMENT_FILE_BYTES_MIN) {
         move_past(&id, u->at);
-        rc = seek_attachment(u->s, txn, u->at, &id, &value, why);
-    }
-    if (rc != SHOAL_OK) {
-        return rc;
+        TRY(seek_attachment(u->s, txn, u->at, &id, &value, why));
     }
     if ((int64_t)value.len > u->room_bytes) {
         return err_set(why, SHOAL_EFULL, "the disk has too little room");
     }
-    rc = state__open(STATE_META, value_key(&id, &key), value, &value, why);
-    rc = rc != SHOAL_OK ? rc : write_file(u->s, txn, value, file, why);
-    return rc != SHOAL_OK ? rc : attach_file(u->s, txn, &id, file, why);
+    TRY(state__open(STATE_META, value_key(&id, &key), value, &value, why));
+    TRY(write_file(u->s, txn, value, file, why));
+    return attach_file(u->s, txn, &id, file, why);
 }
 
 enum shoal_err state_attachment_convert(const struct state *s, struct attachment_cursor *at,

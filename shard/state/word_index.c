@@ -154,10 +154,7 @@ enum shoal_err word_index_catch_up(const struct word_index *x, uint64_t publishe
         if (plan.len == 0) {
             return SHOAL_OK;
         }
-        const enum shoal_err rc = word_index_build(x, &plan, &segment, why);
-        if (rc != SHOAL_OK) {
-            return rc;
-        }
+        TRY(word_index_build(x, &plan, &segment, why));
         const bool is_replaced = word_parts_replace(&x->g->words, plan.sources, plan.len, segment);
         word_segment_unref(segment);
         if (!is_replaced) {
@@ -172,11 +169,7 @@ enum shoal_err word_index_store(const struct word_index *x, struct errbuf *why)
         struct word_part *part = &x->g->words.items[i];
         const struct rows_block rows = word_part_rows(part);
         if (part->is_dirty && part->file != 0) {
-            const enum shoal_err rc = postings_put_file(x->state, x->txn, part->field, part->file,
-                                                        &rows, why);
-            if (rc != SHOAL_OK) {
-                return rc;
-            }
+            TRY(postings_put_file(x->state, x->txn, part->field, part->file, &rows, why));
         }
         part->is_dirty = false;
     }
@@ -243,14 +236,8 @@ static enum shoal_err load_field(struct word_loading *l, struct postings *p, boo
     struct rows listed;
     struct rows pending;
     l->listed = (struct rows_union){ .arena = p->arena };
-    enum shoal_err rc = postings_files(p, l->field, load_file, l, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    rc = postings_trait(p, l->field, POSTING_TYPED, &pending, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
+    TRY(postings_files(p, l->field, load_file, l, why));
+    TRY(postings_trait(p, l->field, POSTING_TYPED, &pending, why));
     if (rows_union_finish(&l->listed, &listed) != SHOAL_OK ||
         rows_without(p->arena, &pending, &listed, &pending) != SHOAL_OK) {
         return no_memory(why);
@@ -494,14 +481,8 @@ static enum shoal_err verify_parts(const struct word_parts *parts, struct postin
             return no_memory(why);
         }
     }
-    enum shoal_err rc = postings_files(p, f->number, compare_file, &l, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    rc = postings_trait(p, f->number, POSTING_TYPED, &typed, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
+    TRY(postings_files(p, f->number, compare_file, &l, why));
+    TRY(postings_trait(p, f->number, POSTING_TYPED, &typed, why));
     if (rows_union_finish(&all, &covered) != SHOAL_OK ||
         rows_and(p->arena, &covered, &typed, &covered) != SHOAL_OK) {
         return no_memory(why);
@@ -525,12 +506,9 @@ static enum shoal_err verify_segment(const struct word_index *x, const struct wo
     if (!*is_intact) {
         return SHOAL_OK;
     }
-    enum shoal_err rc = word_writer_merge(part, 1, &stored, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    rc = read_rows((struct word_reading){ .x = x, .like = stored, .why = why }, part->field, &rows,
-                   &wanted);
+    TRY(word_writer_merge(part, 1, &stored, why));
+    const enum shoal_err rc = read_rows((struct word_reading){ .x = x, .like = stored, .why = why },
+                                        part->field, &rows, &wanted);
     if (wanted != NULL && !slice_equal(slice_make(stored->bytes, stored->head.bytes),
                                        slice_make(wanted->bytes, wanted->head.bytes))) {
         *is_intact = false;

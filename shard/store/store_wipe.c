@@ -175,10 +175,7 @@ static bool is_wiped(const struct wipe *w, uint64_t number)
 
 static enum shoal_err read_tree_page(struct wipe *w, uint64_t number, size_t level)
 {
-    const enum shoal_err rc = level < LEVELS ? read_page(w, number, level) : damaged(w, number);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
+    TRY(level < LEVELS ? read_page(w, number, level) : damaged(w, number));
     const uint8_t *page = page_at(w, level);
     const bool is_leaf = page_flags(page) == PAGE_LEAF;
     return page_number(page) == number && (is_leaf || page_flags(page) == PAGE_BRANCH) &&
@@ -202,25 +199,23 @@ static enum shoal_err wipe_long(struct wipe *w, const uint8_t *node, bool is_lis
     if (is_wiped(w, first)) {
         return SHOAL_OK;
     }
-    enum shoal_err rc = read_page(w, first, LEVELS);
+    TRY(read_page(w, first, LEVELS));
     const uint64_t end = PAGE_HEAD + used_len(page + PAGE_HEAD, node_value_len(node), is_list);
     const uint64_t run = page_run(page);
-    if (rc == SHOAL_OK && (page_number(page) != first || page_flags(page) != PAGE_LONG ||
-                           run * w->page_bytes < end || first + run > w->meta.last_page + 1)) {
+    if (page_number(page) != first || page_flags(page) != PAGE_LONG || run * w->page_bytes < end ||
+        first + run > w->meta.last_page + 1) {
         return damaged(w, first);
     }
-    for (uint64_t i = end / w->page_bytes; i < run && rc == SHOAL_OK; i++) {
+    for (uint64_t i = end / w->page_bytes; i < run; i++) {
         const size_t from = i == end / w->page_bytes ? end % w->page_bytes : 0;
-        rc = i == 0 ? rc : read_page(w, first + i, LEVELS);
-        if (rc == SHOAL_OK && from == 0 && page_number(page) == first + i) {
+        TRY(i == 0 ? SHOAL_OK : read_page(w, first + i, LEVELS));
+        if (from == 0 && page_number(page) == first + i) {
             return damaged(w, first); /* The run reaches into another's page. */
         }
-        rc = rc == SHOAL_OK ? fill(w, first + i, LEVELS, from, w->page_bytes, 0) : rc;
+        TRY(fill(w, first + i, LEVELS, from, w->page_bytes, 0));
     }
-    if (rc == SHOAL_OK) {
-        memset(&w->s->marks.of[first], MARK_IN_USE, run);
-    }
-    return rc;
+    memset(&w->s->marks.of[first], MARK_IN_USE, run);
+    return SHOAL_OK;
 }
 
 /* The branch lies at `level`, and the node's child at the next one. */
@@ -229,11 +224,7 @@ static enum shoal_err wipe_separator(struct wipe *w, uint64_t number, size_t lev
 {
     size_t leaf = level + 1;
     for (; page_flags(page_at(w, leaf)) == PAGE_BRANCH; leaf++) {
-        const enum shoal_err rc = read_tree_page(w, node_child(page_node(page_at(w, leaf), 0)),
-                                                 leaf + 1);
-        if (rc != SHOAL_OK) {
-            return rc;
-        }
+        TRY(read_tree_page(w, node_child(page_node(page_at(w, leaf), 0)), leaf + 1));
     }
     const uint8_t *living = page_node(page_at(w, leaf), 0);
     const size_t len = node_key_len(node);
@@ -357,11 +348,8 @@ static enum shoal_err wipe_listed(struct wipe *w, const MDB_val *list, size_t *l
             released_to = release_run(w, list, i);
             w->has_written = true;
         }
-        enum shoal_err rc = w->left > 0 ? read_page(w, number, LEVELS) : ROLL_BACK;
-        rc = rc == SHOAL_OK ? fill(w, number, LEVELS, 0, w->page_bytes, 0) : rc;
-        if (rc != SHOAL_OK) {
-            return rc;
-        }
+        TRY(w->left > 0 ? read_page(w, number, LEVELS) : ROLL_BACK);
+        TRY(fill(w, number, LEVELS, 0, w->page_bytes, 0));
         marks[number] = MARK_FREE;
     }
     return SHOAL_OK;
@@ -415,11 +403,8 @@ static enum shoal_err begin_slice(struct wipe *w, struct store_txn *txn)
     w->left = SLICE_PAGES + (int64_t)(w->churn == 0 ? 0 : churn - w->churn);
     w->churn = churn;
     w->meta.last_page = len - 1;
-    enum shoal_err rc = store_disk__resize(&w->s->disk, bytes, w->why);
-    rc = rc == SHOAL_OK ? read_page(w, commit % 2, 0) : rc;
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
+    TRY(store_disk__resize(&w->s->disk, bytes, w->why));
+    TRY(read_page(w, commit % 2, 0));
     w->meta = meta_from(page_at(w, 0) + PAGE_HEAD);
     return w->meta.commit == commit && w->meta.last_page == len - 1 ? SHOAL_OK
                                                                     : damaged(w, commit % 2);
