@@ -117,10 +117,7 @@ static enum shoal_err join_intact(struct fragment *list, size_t len, struct aren
 {
     struct block_decoder d;
     struct slice text;
-    const enum shoal_err rc = join_texts(list, len, arena, &text);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
+    TRY(join_texts(list, len, arena, &text));
     fragment__decoder_init(&d, text);
     for (size_t first = 0, last; first < len; first = last + 1) {
         for (last = first; last + 1 < len && goes_on(list, last + 1);) {

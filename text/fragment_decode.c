@@ -458,14 +458,11 @@ enum shoal_err document_decode(struct slice bytes, struct arena *arena, struct d
     const struct slice title = take_string(&in, DOCUMENT_TITLE_BYTES_MAX);
     const struct slice metadata = take_string(&in, INT32_MAX);
     fragment__decoder_init(&d, take_string(&in, INT32_MAX));
-    enum shoal_err rc = take_places(&in, d.text.len, arena, &places);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
+    TRY(take_places(&in, d.text.len, arena, &places));
     for (d.is_bad = in.is_bad || version == 0; in.rest.len > 0 && !d.is_bad;) {
         take_block(&d, &in, &(struct fragment){ .at = 0 });
     }
-    rc = fragment__decoder_finish(&d, arena, out);
+    const enum shoal_err rc = fragment__decoder_finish(&d, arena, out);
     if (rc == SHOAL_EPARSE || (rc == SHOAL_OK && !is_whole(out))) {
         return err_set(why, SHOAL_EPARSE, "its blocks are damaged");
     }

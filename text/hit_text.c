@@ -40,10 +40,7 @@ enum shoal_err hit_text_choose(const struct parts *parts, struct slice keywords,
     if (parts->len == 0) {
         return SHOAL_OK;
     }
-    const enum shoal_err rc = hit_text_best_part(parts, keywords, arena, &best);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
+    TRY(hit_text_best_part(parts, keywords, arena, &best));
     struct part_range r = parts_in(parts, snippet.len > 0 ? snippet : snippet_of(parts, best).text);
     r = r.first < r.end ? r : (struct part_range){ best, best + 1 };
     while (r.end < parts->len && parts_bytes(parts, r.first, r.end) <= PIECE_BYTES_MIN &&

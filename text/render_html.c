@@ -42,10 +42,7 @@ static enum shoal_err put_metadata(struct slice metadata, struct buf *out)
     struct slice key;
     struct slice text;
     struct json_value v;
-    const enum shoal_err rc = json_parse(metadata, &doc, NULL);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
+    TRY(json_parse(metadata, &doc, NULL));
     for (struct json_iter it = json_iter(json_root(doc)); json_next(&it, &key, &v);) {
         put_between("<meta name=\"", slice_is(key, "tags") ? SLICE_LIT("keywords") : key,
                     "\" content=\"", out);
@@ -181,17 +178,13 @@ static bool is_title_a_heading(const struct document *d)
 
 enum shoal_err render_html(struct slice blocks, struct buf *out, struct errbuf *why)
 {
-    struct arena arena;
     struct document d;
-    arena_init(&arena, DECODED_BYTES_MAX);
-    enum shoal_err rc = document_decode(blocks, &arena, &d, why);
-    if (rc == SHOAL_OK) {
-        if (d.title.len > 0 && !is_title_a_heading(&d)) {
-            put_between("<title>", d.title, "</title>\n", out);
-        }
-        rc = d.metadata.len > 0 ? put_metadata(d.metadata, out) : SHOAL_OK;
-        put_blocks(&d, out);
+    SCOPED(arena_release) struct arena arena = arena_make(DECODED_BYTES_MAX);
+    TRY(document_decode(blocks, &arena, &d, why));
+    if (d.title.len > 0 && !is_title_a_heading(&d)) {
+        put_between("<title>", d.title, "</title>\n", out);
     }
-    arena_release(&arena);
+    const enum shoal_err rc = d.metadata.len > 0 ? put_metadata(d.metadata, out) : SHOAL_OK;
+    put_blocks(&d, out);
     return rc == SHOAL_OK ? out->failed : rc;
 }

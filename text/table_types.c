@@ -339,21 +339,16 @@ enum shoal_err table_types_batch(struct table_types *t, const struct row_batch *
     if (t->facts_len < b->columns_len) {
         struct column_facts *facts = arena_array(t->arena, t->facts_len + b->columns_len,
                                                  sizeof(*facts));
-        if (facts == NULL) {
-            return SHOAL_ENOMEM;
-        }
+        TRY_ALLOC(facts);
         for (size_t c = 0; c < t->facts_len; c++) {
             facts[c] = t->facts[c];
         }
         t->facts = facts;
         t->facts_len += b->columns_len;
     }
-    enum shoal_err rc = read_cells(t, b, arena);
-    for (size_t c = 0; c < b->columns_len && rc == SHOAL_OK; c++) {
-        rc = decide_column(t, b, c);
-    }
-    if (rc != SHOAL_OK) {
-        return rc;
+    TRY(read_cells(t, b, arena));
+    for (size_t c = 0; c < b->columns_len; c++) {
+        TRY(decide_column(t, b, c));
     }
     for (size_t c = 0; c < b->columns_len; c++) {
         if (b->columns[c].type == CELL_TEXT &&

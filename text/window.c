@@ -120,10 +120,7 @@ static enum shoal_err bisect(struct window *w, const struct place_range *asked,
         size_t next = middle;
         for (w->len = 0; w->len == 0 && next < high; next++) {
             arena_reset(&w->scratch);
-            const enum shoal_err rc = w->fetch(w, next, next + 1, &w->scratch);
-            if (rc != SHOAL_OK) {
-                return rc;
-            }
+            TRY(w->fetch(w, next, next + 1, &w->scratch));
         }
         const struct fragment *f = w->fragments;
         if (w->len > 0 && (asked == NULL ? f->end <= key

@@ -137,13 +137,8 @@ enum shoal_err chunk_halve(const struct text_chunk *chunk, struct arena *arena,
         return SHOAL_EINVAL;
     }
     const size_t own = text.len - own_len;
-    struct arena scratch;
-    arena_init(&scratch, SCRATCH_BYTES_MAX);
-    const enum shoal_err rc = cut_blocks(chunk, own, &scratch, arena, &cut);
-    arena_release(&scratch);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
+    SCOPED(arena_release) struct arena scratch = arena_make(SCRATCH_BYTES_MAX);
+    TRY(cut_blocks(chunk, own, &scratch, arena, &cut));
     out[0] = out[1] = *chunk;
     out[0].text.len = cut.end;
     out[0].end = chunk->begin + (cut.end - own);
@@ -153,9 +148,7 @@ enum shoal_err chunk_halve(const struct text_chunk *chunk, struct arena *arena,
     out[1].lines.len = 0; /* Those of the first half reach through both. */
     if (cut.context.len > 0) {
         char *joined = arena_alloc(arena, cut.context.len + 1 + out[1].text.len);
-        if (joined == NULL) {
-            return SHOAL_ENOMEM;
-        }
+        TRY_ALLOC(joined);
         memcpy(joined, cut.context.data, cut.context.len);
         joined[cut.context.len] = '\n';
         memcpy(joined + cut.context.len + 1, out[1].text.data, out[1].text.len);
