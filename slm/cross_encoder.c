@@ -29,11 +29,10 @@ enum shoal_err cross_encoder__add_slots(struct cross_encoder *e,
                                                 .texts_max = 1,
                                                 .threads = slots->threads_each,
                                                 .pooling = slots->pooling };
-    enum shoal_err rc = SHOAL_OK;
-    while (rc == SHOAL_OK && e->slots_len < slots->len && e->slots_len < CROSS_ENCODER_SLOTS_MAX) {
-        rc = encoder_pass__init(&e->slots[e->slots_len++], &e->model, &config, why);
+    while (e->slots_len < slots->len && e->slots_len < CROSS_ENCODER_SLOTS_MAX) {
+        TRY(encoder_pass__init(&e->slots[e->slots_len++], &e->model, &config, why));
     }
-    return rc;
+    return SHOAL_OK;
 }
 
 void cross_encoder__release(struct cross_encoder *e)

@@ -63,10 +63,7 @@ enum shoal_err decoder__init(struct decoder *d, const struct model *model,
     p->no_perf = true;
     p->abort_callback = config->abort;
     p->abort_callback_data = config->abort_arg;
-    const enum shoal_err rc = model__context_init(model, p, &d->context, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
+    TRY(model__context_init(model, p, &d->context, why));
     if (memory_of(d) == NULL || llama_pooling_type(d->context.ctx) > LLAMA_POOLING_TYPE_NONE) {
         return err_set(why, SHOAL_EINVAL, "%s is no generating model", model->info.name);
     }

@@ -31,12 +31,8 @@ static enum shoal_err read_template(struct pair_layout *l, const char *source, s
         if (i < 2 && end > begin && end[-1] == ' ') {
             l->before[i] = slice_make(--end, 1);
         }
-        const enum shoal_err rc = model__tokenize(l->model,
-                                                  slice_make(begin, (size_t)(end - begin)), false,
-                                                  true, &l->marks[i].list, &l->marks[i].len);
-        if (rc != SHOAL_OK) {
-            return rc;
-        }
+        TRY(model__tokenize(l->model, slice_make(begin, (size_t)(end - begin)), false, true,
+                            &l->marks[i].list, &l->marks[i].len));
     }
     return SHOAL_OK;
 }

@@ -34,14 +34,8 @@ enum shoal_err pair_scorer__init(struct pair_scorer *s, const struct model_file 
 {
     struct cross_encoder *e = &s->encoder;
     const struct model *m = &e->model;
-    enum shoal_err rc = cross_encoder__init(e, file, clock, threads, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    rc = pair_layout__init(&s->layout, m, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
+    TRY(cross_encoder__init(e, file, clock, threads, why));
+    TRY(pair_layout__init(&s->layout, m, why));
     const struct cross_encoder_slots slots = {
         .len = model__threads(threads),
         .threads_each = 1,
@@ -49,10 +43,7 @@ enum shoal_err pair_scorer__init(struct pair_scorer *s, const struct model_file 
         .tokens_max = PAIR_SCORER_TOKENS_MAX,
         .pooling = choose_pooling(m, file->path),
     };
-    rc = cross_encoder__add_slots(e, &slots, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
+    TRY(cross_encoder__add_slots(e, &slots, why));
     if (e->slots[0].pooling != LLAMA_POOLING_TYPE_RANK) {
         return err_set(why, SHOAL_EINVAL, "%s ranks no texts: its file names another pooling",
                        m->info.name);

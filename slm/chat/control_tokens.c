@@ -160,25 +160,20 @@ static enum shoal_err append(struct chat_tokens *to, const llama_token *tokens, 
 static enum shoal_err append_plain(const struct model *m, struct slice text, bool goes_on,
                                    struct chat_tokens *to)
 {
-    llama_token *tokens = NULL;
+    SCOPED(mem_free) llama_token *tokens = NULL;
     llama_token skipped[4];
     size_t len = 0;
-    struct buf joined;
     const bool adds_blank = goes_on && llama_vocab_type(m->vocab) == LLAMA_VOCAB_TYPE_SPM;
     const int32_t skip = adds_blank ? llama_tokenize(m->vocab, "\n", 1, skipped, 4, false, false)
                                     : 0;
-    buf_init(&joined, TEXT_BYTES_MAX);
+    SCOPED(buf_release) struct buf joined = buf_make(TEXT_BYTES_MAX);
     (void)buf_append(&joined, "\n", adds_blank);
-    enum shoal_err rc = buf_append_slice(&joined, text);
-    if (rc == SHOAL_OK) {
-        rc = model__tokenize(m, buf_slice(&joined), false, false, &tokens, &len);
+    TRY(buf_append_slice(&joined, text));
+    TRY(model__tokenize(m, buf_slice(&joined), false, false, &tokens, &len));
+    if (skip >= 0 && len > (size_t)skip) {
+        TRY(append(to, tokens + skip, len - (size_t)skip));
     }
-    if (rc == SHOAL_OK && skip >= 0 && len > (size_t)skip) {
-        rc = append(to, tokens + skip, len - (size_t)skip);
-    }
-    mem_free(tokens);
-    buf_release(&joined);
-    return rc;
+    return SHOAL_OK;
 }
 
 /* Returns the longest of the first `len` tokens that the text begins with, or NULL. */
@@ -283,11 +278,9 @@ enum shoal_err control_tokens__begin(const struct control_tokens *c, struct chat
         (to->len > 0 && to->tokens[0] == bos)) {
         return SHOAL_OK;
     }
-    const enum shoal_err rc = append(to, &bos, 1);
-    if (rc == SHOAL_OK) {
-        memmove(to->tokens + 1, to->tokens, (to->len - 1) * sizeof(*to->tokens));
-        to->tokens[0] = bos;
-        to->constant_len += to->constant_len > 0;
-    }
-    return rc;
+    TRY(append(to, &bos, 1));
+    memmove(to->tokens + 1, to->tokens, (to->len - 1) * sizeof(*to->tokens));
+    to->tokens[0] = bos;
+    to->constant_len += to->constant_len > 0;
+    return SHOAL_OK;
 }

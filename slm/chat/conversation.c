@@ -62,14 +62,13 @@ static enum shoal_err check_message(const struct chat_message *m, struct errbuf 
         return err_set(why, SHOAL_EINVAL, "only the assistant has tool calls, and at most %d",
                        CHAT_TOOL_CALLS_MAX);
     }
-    enum shoal_err rc = SHOAL_OK;
-    for (size_t i = 0; i < m->tool_calls_len && rc == SHOAL_OK; i++) {
-        rc = m->tool_calls[i].name.len == 0 || m->tool_calls[i].name.len > CHAT_TOOL_NAME_MAX
-                 ? err_set(why, SHOAL_EINVAL, "a tool call has a name of at most %d bytes",
-                           CHAT_TOOL_NAME_MAX)
-                 : check_arguments(m->tool_calls[i].arguments, why);
+    for (size_t i = 0; i < m->tool_calls_len; i++) {
+        TRY(m->tool_calls[i].name.len == 0 || m->tool_calls[i].name.len > CHAT_TOOL_NAME_MAX
+                ? err_set(why, SHOAL_EINVAL, "a tool call has a name of at most %d bytes",
+                          CHAT_TOOL_NAME_MAX)
+                : check_arguments(m->tool_calls[i].arguments, why));
     }
-    return rc;
+    return SHOAL_OK;
 }
 
 static enum shoal_err check_tools(struct conversation *c, struct errbuf *why)
@@ -135,10 +134,7 @@ enum shoal_err conversation__check(struct conversation *c, struct errbuf *why)
                        GENERATOR_PROMPT_BYTES_MAX);
     }
     for (size_t i = 0; i < r->messages_len; i++) {
-        const enum shoal_err rc = check_message(&r->messages[i], why);
-        if (rc != SHOAL_OK) {
-            return err_prefix(why, rc, "message %zu", i);
-        }
+        TRY_PREFIX(check_message(&r->messages[i], why), why, "message %zu", i);
     }
     return check_tools(c, why);
 }

@@ -17,11 +17,9 @@ static enum shoal_err init_llama(struct encoder_pass *p, const struct model *m,
     params.pooling_type = config->pooling;
     params.kv_unified = true; /* One text may use the whole context. */
     params.no_perf = true;
-    const enum shoal_err rc = model__context_init(m, &params, &p->context, why);
-    if (rc == SHOAL_OK) {
-        p->pooling = llama_pooling_type(p->context.ctx);
-    }
-    return rc;
+    TRY(model__context_init(m, &params, &p->context, why));
+    p->pooling = llama_pooling_type(p->context.ctx);
+    return SHOAL_OK;
 }
 
 enum shoal_err encoder_pass__init(struct encoder_pass *p, const struct model *m,

@@ -254,17 +254,14 @@ static enum shoal_err check_entry(const struct installation *in, const struct li
 static enum shoal_err stage_file(const struct installation *in, const struct listed_model *model)
 {
     uint64_t bytes = 0;
-    enum shoal_err rc = get_header(in, strrchr(model->path, '/') + 1, &bytes);
-    rc = rc == SHOAL_OK ? fetch_check_room(in->stage, bytes, in->why) : rc;
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
+    TRY(get_header(in, strrchr(model->path, '/') + 1, &bytes));
+    TRY(fetch_check_room(in->stage, bytes, in->why));
     FILE *to = fopen(model->path, "wbxe");
     if (to == NULL) {
         return err_errno(in->why, errno, "%s", model->path);
     }
-    rc = finish(to, copy(in->config, model, bytes, in->from, to, in->why), in->why);
-    return rc == SHOAL_OK ? skip_padding(in, bytes) : rc;
+    TRY(finish(to, copy(in->config, model, bytes, in->from, to, in->why), in->why));
+    return skip_padding(in, bytes);
 }
 
 /* Collections know their embedder by its name, and a signed model cannot be given another. */
@@ -278,11 +275,7 @@ static enum shoal_err check_replacement(const struct installation *in,
     }
     bool differ = true;
     if (model->kind == MODEL_EMBEDDER) {
-        const enum shoal_err rc = trial_embedders_differ(old, model->path, in->config->clock,
-                                                         &differ, in->why);
-        if (rc != SHOAL_OK) {
-            return rc;
-        }
+        TRY(trial_embedders_differ(old, model->path, in->config->clock, &differ, in->why));
     }
     return differ ? err_set(in->why, SHOAL_EEXISTS,
                             "the embedder of this name here makes other vectors: remove it first, "
@@ -349,11 +342,8 @@ static enum shoal_err take_stage(const struct installation *in, int *lock)
 {
     const struct disk *disk = disk_shared();
     char path[DISK_PATH_MAX];
-    enum shoal_err rc = disk_join(path, sizeof(path), in->config->dir, "." STAGE_NAME ".lock");
-    rc = rc == SHOAL_OK ? disk->make_dir(disk->arg, in->config->dir, in->why) : rc;
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
+    TRY(disk_join(path, sizeof(path), in->config->dir, "." STAGE_NAME ".lock"));
+    TRY(disk->make_dir(disk->arg, in->config->dir, in->why));
     *lock = open(path, O_RDONLY | O_CREAT | O_CLOEXEC, 0666);
     if (*lock < 0) {
         return err_errno(in->why, errno, "%s", path);
@@ -363,8 +353,8 @@ static enum shoal_err take_stage(const struct installation *in, int *lock)
                    ? err_set(in->why, SHOAL_EBUSY, "another process is installing a bundle")
                    : err_errno(in->why, errno, "%s", path);
     }
-    rc = disk->remove_tree(disk->arg, in->stage, in->why);
-    return rc == SHOAL_OK ? disk->make_dir(disk->arg, in->stage, in->why) : rc;
+    TRY(disk->remove_tree(disk->arg, in->stage, in->why));
+    return disk->make_dir(disk->arg, in->stage, in->why);
 }
 
 static enum shoal_err install(struct installation *in)

@@ -149,12 +149,10 @@ static enum shoal_err check_llama(const struct model_shape *s, struct json_value
     static const char *const names[] = { "rope_parameters", "rope_scaling" };
     for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
         struct json_value v;
-        const enum shoal_err rc = json_given(config, names[i], &v)
-                                      ? known_settings_check(names[i], v, rope, NULL, why)
-                                      : SHOAL_OK;
-        if (rc != SHOAL_OK) {
-            return err_prefix(why, rc, "config.json");
-        }
+        TRY_PREFIX(json_given(config, names[i], &v)
+                       ? known_settings_check(names[i], v, rope, NULL, why)
+                       : SHOAL_OK,
+                   why, "config.json");
     }
     return check_layers(s, config, why);
 }
@@ -196,10 +194,8 @@ static enum shoal_err check_modernbert(const struct model_shape *s, struct json_
     }
     if (json_given(config, "rope_parameters", &list)) {
         for (struct json_iter it = json_iter(list); json_next(&it, NULL, &v);) {
-            const enum shoal_err rc = known_settings_check("rope_parameters", v, rope, NULL, why);
-            if (rc != SHOAL_OK) {
-                return err_prefix(why, rc, "config.json");
-            }
+            TRY_PREFIX(known_settings_check("rope_parameters", v, rope, NULL, why), why,
+                       "config.json");
         }
     }
     /* libllama's head has GELU, whatever the file says. */
@@ -220,10 +216,7 @@ enum shoal_err family_settings_check(const struct model_shape *shape, struct jso
         [FAMILY_MODERNBERT] = modernbert,
     };
     const struct known_setting *table = tables[shape->family->type];
-    const enum shoal_err rc = known_settings_check("config.json", config, table, common, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
+    TRY(known_settings_check("config.json", config, table, common, why));
     if (table == llama) {
         return check_llama(shape, config, why);
     }

@@ -65,10 +65,7 @@ static enum shoal_err part_open(const char *any, unsigned number, struct gguf_pa
     gguf_parts_path(any, number, out->path);
     const char *slash = strrchr(out->path, '/');
     const char *name = slash == NULL ? out->path : slash + 1;
-    const enum shoal_err rc = disk_real()->size(NULL, out->path, &bytes, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
+    TRY(disk_real()->size(NULL, out->path, &bytes, why));
     out->head = gguf_init_from_file(
         out->path, (struct gguf_init_params){ .no_alloc = true, .ctx = &out->tensors });
     if (out->head == NULL) {

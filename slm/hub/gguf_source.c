@@ -81,22 +81,19 @@ enum shoal_err gguf_source_choose(struct fetch *f, enum model_kind kind,
                                          "q4_k_s", "q4_k_xl", "q4_k",   "q4_1",   "iq4_nl",
                                          "iq4_xs", "mxfp4",   "q5_k_m", "q5_k_s", "q5_0",
                                          "q6_k",   "q8_0",    "bf16",   "f16",    "" };
-    struct buf text;
-    struct json_doc *doc = NULL;
+    SCOPED(json_free) struct json_doc *doc = NULL;
     struct json_value files;
     file[0] = '\0';
-    buf_init(&text, LISTING_BYTES_MAX);
-    enum shoal_err rc = fetch_listing(f, &text, why);
-    rc = rc == SHOAL_OK ? json_parse(buf_slice(&text), &doc, why) : rc;
-    if (rc == SHOAL_OK && json_given(json_root(doc), "siblings", &files)) {
+    SCOPED(buf_release) struct buf text = buf_make(LISTING_BYTES_MAX);
+    TRY(fetch_listing(f, &text, why));
+    TRY(json_parse(buf_slice(&text), &doc, why));
+    if (json_given(json_root(doc), "siblings", &files)) {
         size_t i = kind == MODEL_GENERATOR ? 3 : 0;
         while (i < sizeof(sizes) / sizeof(sizes[0]) && !find_size(files, sizes[i], file)) {
             i++;
         }
     }
-    json_free(doc);
-    buf_release(&text);
-    return rc;
+    return SHOAL_OK;
 }
 
 /* --- heads ------------------------------------------------------------------------------------ */
@@ -195,17 +192,14 @@ enum shoal_err gguf_source_fetch(struct fetch *f, const char *file, const char *
     for (unsigned i = 0; len > 1 && i < len; i++) {
         struct fetch_size size;
         gguf_parts_path(file, i, part);
-        const enum shoal_err rc = fetch_ask_size(f, part, dir, &size, why);
-        if (rc != SHOAL_OK) {
-            return rc;
-        }
+        TRY(fetch_ask_size(f, part, dir, &size, why));
         missing += size.missing;
         largest = size.whole > largest ? size.whole : largest;
     }
-    enum shoal_err rc = fetch_check_room(dir, missing + largest, why);
-    for (unsigned i = 0; rc == SHOAL_OK && i < len; i++) {
+    TRY(fetch_check_room(dir, missing + largest, why));
+    for (unsigned i = 0; i < len; i++) {
         gguf_parts_path(file, i, part);
-        rc = fetch_file(f, part, dir, why);
+        TRY(fetch_file(f, part, dir, why));
     }
-    return rc;
+    return SHOAL_OK;
 }

@@ -55,21 +55,19 @@ static bool is_allowed(const char *values, struct json_value v, struct slice pri
 static enum shoal_err check_member(const char *file, struct slice name, struct json_value v,
                                    const struct known_setting *row, struct errbuf *why)
 {
-    struct buf text;
     if (json_kind(v) == JSON_NULL || (row != NULL && row->values == SETTING_ANY)) {
         return SHOAL_OK;
     }
-    buf_init(&text, VALUE_BYTES_MAX);
-    enum shoal_err rc = json_print(v, &text);
-    if (rc == SHOAL_OK && (row == NULL || !is_allowed(row->values, v, buf_slice(&text)))) {
-        rc = err_set(why, SHOAL_EUNSUPPORTED,
-                     "%s has \"%.*s\": %.*s, which the converter does not understand: look for a "
-                     "GGUF file of the model",
-                     file, (int)(name.len < QUOTED_MAX ? name.len : QUOTED_MAX), name.data,
-                     (int)(text.len < QUOTED_MAX ? text.len : QUOTED_MAX), text.data);
+    SCOPED(buf_release) struct buf text = buf_make(VALUE_BYTES_MAX);
+    TRY(json_print(v, &text));
+    if (row == NULL || !is_allowed(row->values, v, buf_slice(&text))) {
+        return err_set(why, SHOAL_EUNSUPPORTED,
+                       "%s has \"%.*s\": %.*s, which the converter does not understand: look for a "
+                       "GGUF file of the model",
+                       file, (int)(name.len < QUOTED_MAX ? name.len : QUOTED_MAX), name.data,
+                       (int)(text.len < QUOTED_MAX ? text.len : QUOTED_MAX), text.data);
     }
-    buf_release(&text);
-    return rc;
+    return SHOAL_OK;
 }
 
 enum shoal_err known_settings_check(const char *file, struct json_value settings,
@@ -83,11 +81,7 @@ enum shoal_err known_settings_check(const char *file, struct json_value settings
     }
     for (struct json_iter it = json_iter(settings); json_next(&it, &name, &v);) {
         const struct known_setting *row = find_row(table, name);
-        const enum shoal_err rc = check_member(file, name, v,
-                                               row != NULL ? row : find_row(more, name), why);
-        if (rc != SHOAL_OK) {
-            return rc;
-        }
+        TRY(check_member(file, name, v, row != NULL ? row : find_row(more, name), why));
     }
     return SHOAL_OK;
 }

@@ -46,29 +46,23 @@ static bool take_module(struct json_value module, const char *type, size_t place
 
 enum shoal_err modules_list(const char *dir, struct modules *out, struct errbuf *why)
 {
-    struct json_doc *doc = NULL;
+    SCOPED(json_free) struct json_doc *doc = NULL;
     struct json_value module;
     size_t place = 0;
     *out = (struct modules){ .pooling_path = "1_Pooling" };
-    enum shoal_err rc = given_load(dir, MODULES_NAME, &doc, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
+    TRY(given_load(dir, MODULES_NAME, &doc, why));
     for (struct json_iter it = json_iter(json_root(doc)); json_next(&it, NULL, &module); place++) {
         char type[128] = "";
         (void)json_copy_string(module, "type", type, sizeof(type));
         if (!take_module(module, type, place, out)) {
-            rc = err_set(why, SHOAL_EUNSUPPORTED,
-                         MODULES_NAME ": the converter does not understand step %zu, \"%s\"", place,
-                         type);
-            break;
+            return err_set(why, SHOAL_EUNSUPPORTED,
+                           MODULES_NAME ": the converter does not understand step %zu, \"%s\"",
+                           place, type);
         }
     }
-    json_free(doc);
     out->is_listed = place > 0;
-    return rc == SHOAL_OK && place == 1
-               ? err_set(why, SHOAL_EUNSUPPORTED, MODULES_NAME " names no pooling")
-               : rc;
+    return place == 1 ? err_set(why, SHOAL_EUNSUPPORTED, MODULES_NAME " names no pooling")
+                      : SHOAL_OK;
 }
 
 /* --- the settings of each step ---------------------------------------------------------------- */
@@ -96,20 +90,16 @@ static enum shoal_err read_transformer(const char *dir, struct modules *m, struc
         { "unpad_inputs", SETTING_FLAG },
         { .names = NULL },
     };
-    struct json_doc *doc = NULL;
-    struct json_doc *tokenizer = NULL;
-    enum shoal_err rc = load_known(dir, "sentence_bert_config.json", known, &doc, why);
-    if (rc == SHOAL_OK) {
-        m->tokens_max = json_u32_or(json_root(doc), "max_seq_length", 0);
-        m->lowercases = json_is_true(json_root(doc), "do_lower_case");
-        rc = given_load(dir, "tokenizer_config.json", &tokenizer, why);
-    }
-    if (rc == SHOAL_OK && m->tokens_max == 0) {
+    SCOPED(json_free) struct json_doc *doc = NULL;
+    SCOPED(json_free) struct json_doc *tokenizer = NULL;
+    TRY(load_known(dir, "sentence_bert_config.json", known, &doc, why));
+    m->tokens_max = json_u32_or(json_root(doc), "max_seq_length", 0);
+    m->lowercases = json_is_true(json_root(doc), "do_lower_case");
+    TRY(given_load(dir, "tokenizer_config.json", &tokenizer, why));
+    if (m->tokens_max == 0) {
         m->tokens_max = json_u32_or(json_root(tokenizer), "model_max_length", 0);
     }
-    json_free(doc);
-    json_free(tokenizer);
-    return rc;
+    return SHOAL_OK;
 }
 
 /* Returns false unless the settings ask for exactly one way to pool. */
@@ -135,25 +125,22 @@ static enum shoal_err read_pooling(const char *dir, struct modules *m, struct er
         { .names = NULL },
     };
     char file[FILE_NAME_MAX];
-    struct json_doc *doc = NULL;
+    SCOPED(json_free) struct json_doc *doc = NULL;
     (void)snprintf(file, sizeof(file), "%s/config.json", m->pooling_path);
-    enum shoal_err rc = load_known(dir, file, known, &doc, why);
-    if (rc != SHOAL_OK) {
-        goto done;
-    }
+    TRY(load_known(dir, file, known, &doc, why));
     const bool has_prefix = m->prefixes.query[0] != '\0' || m->prefixes.passage[0] != '\0';
     if (m->is_listed && json_len(json_root(doc)) == 0) {
-        rc = err_set(why, SHOAL_ECORRUPT, "%s is missing", file);
-    } else if (!take_pooling(json_root(doc), &m->pooling)) {
-        rc = err_set(why, SHOAL_EUNSUPPORTED, "%s: exactly one pooling_mode must be true", file);
-    } else if (m->pooling == LLAMA_POOLING_TYPE_MEAN && has_prefix &&
-               !given_flag(json_root(doc), "include_prompt", true)) {
-        rc = err_set(why, SHOAL_EUNSUPPORTED,
-                     "%s: a mean without the prompt (include_prompt) is not computed here", file);
+        return err_set(why, SHOAL_ECORRUPT, "%s is missing", file);
     }
-done:
-    json_free(doc);
-    return rc;
+    if (!take_pooling(json_root(doc), &m->pooling)) {
+        return err_set(why, SHOAL_EUNSUPPORTED, "%s: exactly one pooling_mode must be true", file);
+    }
+    if (m->pooling == LLAMA_POOLING_TYPE_MEAN && has_prefix &&
+        !given_flag(json_root(doc), "include_prompt", true)) {
+        return err_set(why, SHOAL_EUNSUPPORTED,
+                       "%s: a mean without the prompt (include_prompt) is not computed here", file);
+    }
+    return SHOAL_OK;
 }
 
 static enum shoal_err read_dense(const char *dir, uint32_t inputs, struct dense_module *d,
@@ -169,23 +156,19 @@ static enum shoal_err read_dense(const char *dir, uint32_t inputs, struct dense_
         { .names = NULL },
     };
     char file[FILE_NAME_MAX];
-    struct json_doc *doc = NULL;
+    SCOPED(json_free) struct json_doc *doc = NULL;
     (void)snprintf(file, sizeof(file), "%s/config.json", d->path);
-    enum shoal_err rc = load_known(dir, file, known, &doc, why);
-    if (rc == SHOAL_OK) {
-        const struct json_value config = json_root(doc);
-        d->inputs = json_u32_or(config, "in_features", 0);
-        d->outputs = json_u32_or(config, "out_features", 0);
-        d->has_bias = given_flag(config, "bias", true);
-        d->has_tanh = !json_has_string(config, "activation_function",
-                                       "torch.nn.modules.linear.Identity");
-        if (d->inputs != inputs || d->outputs == 0) {
-            rc = err_set(why, SHOAL_ECORRUPT, "%s is missing, or does not fit the step before",
-                         file);
-        }
+    TRY(load_known(dir, file, known, &doc, why));
+    const struct json_value config = json_root(doc);
+    d->inputs = json_u32_or(config, "in_features", 0);
+    d->outputs = json_u32_or(config, "out_features", 0);
+    d->has_bias = given_flag(config, "bias", true);
+    d->has_tanh = !json_has_string(config, "activation_function",
+                                   "torch.nn.modules.linear.Identity");
+    if (d->inputs != inputs || d->outputs == 0) {
+        return err_set(why, SHOAL_ECORRUPT, "%s is missing, or does not fit the step before", file);
     }
-    json_free(doc);
-    return rc;
+    return SHOAL_OK;
 }
 
 /* --- prompts ---------------------------------------------------------------------------------- */
@@ -224,32 +207,25 @@ static enum shoal_err read_prompts(const char *dir, struct modules *m, struct er
         { "similarity_fn_name", m->normalizes ? "\"cosine\" \"dot\" \"euclidean\"" : "\"cosine\"" },
         { .names = NULL },
     };
-    struct json_doc *doc = NULL;
-    enum shoal_err rc = load_known(dir, file, known, &doc, why);
-    if (rc == SHOAL_OK && (!take_prompt(json_root(doc), query, m->prefixes.query) ||
-                           !take_prompt(json_root(doc), passage, m->prefixes.passage))) {
-        rc = err_set(why, SHOAL_EUNSUPPORTED, "%s: a prompt may have %d bytes at most", file,
-                     EMBEDDER_PREFIX_MAX);
+    SCOPED(json_free) struct json_doc *doc = NULL;
+    TRY(load_known(dir, file, known, &doc, why));
+    if (!take_prompt(json_root(doc), query, m->prefixes.query) ||
+        !take_prompt(json_root(doc), passage, m->prefixes.passage)) {
+        return err_set(why, SHOAL_EUNSUPPORTED, "%s: a prompt may have %d bytes at most", file,
+                       EMBEDDER_PREFIX_MAX);
     }
-    json_free(doc);
-    return rc;
+    return SHOAL_OK;
 }
 
 enum shoal_err modules_read(const char *dir, const char *name, uint32_t dim, struct modules *m,
                             struct errbuf *why)
 {
-    enum shoal_err rc = read_transformer(dir, m, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    rc = read_prompts(dir, m, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
+    TRY(read_transformer(dir, m, why));
+    TRY(read_prompts(dir, m, why));
     embedder_prefixes_default(name, &m->prefixes);
-    rc = read_pooling(dir, m, why);
-    for (size_t i = 0; rc == SHOAL_OK && i < m->dense_len; i++) {
-        rc = read_dense(dir, i == 0 ? dim : m->dense[i - 1].outputs, &m->dense[i], why);
+    TRY(read_pooling(dir, m, why));
+    for (size_t i = 0; i < m->dense_len; i++) {
+        TRY(read_dense(dir, i == 0 ? dim : m->dense[i - 1].outputs, &m->dense[i], why));
     }
-    return rc;
+    return SHOAL_OK;
 }

@@ -83,24 +83,14 @@ enum shoal_err signature_make(const char *key_path, struct listed_model *model, 
         return err_set(why, SHOAL_EINVAL, "%s has no SHA-256 that could be signed", model->name);
     }
     char statement[STATEMENT_MAX];
-    struct buf key;
-    struct buf signature;
-    buf_init(&signature, MODEL_SIGNATURE_MAX);
-    enum shoal_err rc = read_key_file(key_path, &key, why);
-    if (rc != SHOAL_OK) {
-        goto done;
-    }
-    rc = ssh_signature_make(buf_slice(&key), PURPOSE, print_statement(model, statement), &signature,
-                            why);
-    if (rc != SHOAL_OK) {
-        rc = err_prefix(why, rc, "%s", key_path);
-        goto done;
-    }
+    SCOPED(buf_release) struct buf key = { 0 };
+    SCOPED(buf_release) struct buf signature = buf_make(MODEL_SIGNATURE_MAX);
+    TRY(read_key_file(key_path, &key, why));
+    TRY_PREFIX(ssh_signature_make(buf_slice(&key), PURPOSE, print_statement(model, statement),
+                                  &signature, why),
+               why, "%s", key_path);
     (void)slice_put(model->signature, sizeof(model->signature), 0, buf_slice(&signature));
-done:
-    buf_release(&signature);
-    buf_release(&key);
-    return rc;
+    return SHOAL_OK;
 }
 
 enum shoal_err signature_signer(const struct listed_model *model, char out[SSH_FINGERPRINT_LEN + 1],

@@ -166,14 +166,12 @@ static enum shoal_err embed_probes(const struct model_file *file, const struct c
     };
     const struct embedder_config config = { .model = *file, .clock = clock, .threads = 1 };
     struct embedder *e = NULL;
-    enum shoal_err rc = embedder_open(&config, &e, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
+    TRY(embedder_open(&config, &e, why));
     *dim = embedder_info(e)->dim;
     *vectors = mem_array(*dim, PROBES_LEN * sizeof(**vectors));
-    rc = *vectors == NULL ? SHOAL_ENOMEM
-                          : embedder_embed(e, probes, PROBES_LEN, UINT64_MAX, *vectors, NULL, why);
+    const enum shoal_err rc = *vectors == NULL ? SHOAL_ENOMEM
+                                               : embedder_embed(e, probes, PROBES_LEN, UINT64_MAX,
+                                                                *vectors, NULL, why);
     embedder_close(e);
     return rc;
 }

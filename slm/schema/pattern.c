@@ -187,14 +187,10 @@ static size_t find_symbols(const struct regex_program *program, struct code_rang
 enum shoal_err pattern__print(const struct string_pattern *pattern, uint32_t id, int64_t *work_left,
                               struct buf *out, const char **problem)
 {
-    struct pattern_machine *m = NULL;
+    SCOPED(mem_free) struct pattern_machine *m = NULL;
     struct code_range symbols[AUTOMATON_SYMBOLS_MAX];
     uint64_t start[1 + SET_WORDS] = { 0 };
-    enum shoal_err rc = compile(pattern, work_left, &m, start, problem);
-    if (rc != SHOAL_OK) {
-        mem_free(m);
-        return rc;
-    }
+    TRY(compile(pattern, work_left, &m, start, problem));
     const struct automaton a = { .state_bytes = (1 + m->words) * sizeof(*start),
                                  .start = start,
                                  .symbols = symbols,
@@ -203,7 +199,7 @@ enum shoal_err pattern__print(const struct string_pattern *pattern, uint32_t id,
                                  .accepts = accepts,
                                  .arg = m,
                                  .quote = "\"\\\"\"" };
-    rc = SHOAL_ETOOBIG;
+    enum shoal_err rc = SHOAL_ETOOBIG;
     for (uint32_t counted = COUNTED_MAX;
          rc == SHOAL_ETOOBIG && a.symbols_len > 0 && counted >= COUNTED_MIN; counted /= 4) {
         const bool is_cut = m->max_len != PATTERN_NO_MAX && m->max_len > counted;
@@ -215,7 +211,6 @@ enum shoal_err pattern__print(const struct string_pattern *pattern, uint32_t id,
     if (rc == SHOAL_ENOTFOUND && m->max_len != pattern->max_len) {
         rc = SHOAL_ETOOBIG;
     }
-    mem_free(m);
     return rc;
 }
 

@@ -107,15 +107,12 @@ static enum shoal_err add_passage(struct distillation *d, struct slice passage, 
 
 static enum shoal_err make_examples(struct distillation *d)
 {
-    struct buf batch;
-    enum shoal_err rc = SHOAL_OK;
-    buf_init(&batch, BUF_BYTES_MAX);
-    for (size_t i = 0; rc == SHOAL_OK && i < d->run->texts_len; i++) {
+    SCOPED(buf_release) struct buf batch = buf_make(BUF_BYTES_MAX);
+    for (size_t i = 0; i < d->run->texts_len; i++) {
         shrink__progress(d->run->config, "embedding the texts", i, d->run->texts_len);
-        rc = add_passage(d, d->run->texts[i], &batch);
+        TRY(add_passage(d, d->run->texts[i], &batch));
     }
-    buf_release(&batch);
-    return rc;
+    return SHOAL_OK;
 }
 
 /* --- the first table -------------------------------------------------------------------------- */
@@ -128,8 +125,7 @@ static enum shoal_err embed_vocabulary(struct distillation *d, const llama_token
     uint32_t ends[TOKENS_AT_ONCE];
     const size_t before = marks_len > 0 &&
                           (d->model->o200k != NULL || marks[0] == llama_vocab_bos(d->model->vocab));
-    enum shoal_err rc = SHOAL_OK;
-    for (size_t first = 0; rc == SHOAL_OK && first < d->vocabulary; first += TOKENS_AT_ONCE) {
+    for (size_t first = 0; first < d->vocabulary; first += TOKENS_AT_ONCE) {
         struct embedder_tokens texts = { .tokens = tokens, .ends = ends };
         uint32_t at = 0;
         for (; texts.len < TOKENS_AT_ONCE && first + texts.len < d->vocabulary; texts.len++) {
@@ -140,10 +136,10 @@ static enum shoal_err embed_vocabulary(struct distillation *d, const llama_token
             ends[texts.len] = at;
         }
         shrink__progress(d->run->config, "embedding the vocabulary", first, d->vocabulary);
-        rc = embedder__embed_tokens(d->teacher, &texts, UINT64_MAX, d->table + first * d->dim,
-                                    d->why);
+        TRY(embedder__embed_tokens(d->teacher, &texts, UINT64_MAX, d->table + first * d->dim,
+                                   d->why));
     }
-    return rc;
+    return SHOAL_OK;
 }
 
 static void weigh_rows(struct distillation *d)
@@ -168,21 +164,18 @@ static void weigh_rows(struct distillation *d)
 
 static enum shoal_err make_table(struct distillation *d)
 {
-    llama_token *marks = NULL;
+    SCOPED(mem_free) llama_token *marks = NULL;
     size_t len = 0;
-    enum shoal_err rc = model__tokenize(d->model, SLICE_LIT(""), true, false, &marks, &len);
-    if (rc == SHOAL_OK && (len > MARKS_MAX || len >= d->model->info.context_tokens)) {
-        rc = err_set(d->why, SHOAL_EUNSUPPORTED, "the model puts %zu marks around a text", len);
+    TRY(model__tokenize(d->model, SLICE_LIT(""), true, false, &marks, &len));
+    if (len > MARKS_MAX || len >= d->model->info.context_tokens) {
+        return err_set(d->why, SHOAL_EUNSUPPORTED, "the model puts %zu marks around a text", len);
     }
-    rc = rc == SHOAL_OK ? embed_vocabulary(d, marks, len) : rc;
-    if (rc == SHOAL_OK) {
-        weigh_rows(d);
-        for (size_t i = 0; i < len; i++) {
-            floats__scale(row_of(d, marks[i]), MARK_WEIGHT, d->dim);
-        }
+    TRY(embed_vocabulary(d, marks, len));
+    weigh_rows(d);
+    for (size_t i = 0; i < len; i++) {
+        floats__scale(row_of(d, marks[i]), MARK_WEIGHT, d->dim);
     }
-    mem_free(marks);
-    return rc;
+    return SHOAL_OK;
 }
 
 /* --- training --------------------------------------------------------------------------------- */

@@ -131,11 +131,7 @@ static enum shoal_err read_gguf_pair(struct lora *l, const struct tensor_file *f
         !find_half(f, name, 'b', &b)) {
         return SHOAL_OK;
     }
-    const enum shoal_err rc = begin_pair(l, i,
-                                         (struct lora_shapes){ a.rows, a.cols, b.rows, b.cols });
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
+    TRY(begin_pair(l, i, (struct lora_shapes){ a.rows, a.cols, b.rows, b.cols }));
     const int64_t id = gguf_find_key(f->head, "adapter.lora.alpha");
     const bool has_alpha = id >= 0 && gguf_get_kv_type(f->head, id) == GGUF_TYPE_FLOAT32 &&
                            gguf_get_val_f32(f->head, id) != 0;
@@ -220,32 +216,28 @@ static enum shoal_err read_peft_config(const struct lora *l, const char *dir, st
         "layer_replication", "lora_bias",  "alora_invocation_tokens"
     };
     const char *arch = tensor_file__string(l->plan->source, "general.architecture");
-    struct json_doc *doc = NULL;
-    enum shoal_err rc = given_load(dir, PEFT_CONFIG, &doc, l->why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
+    SCOPED(json_free) struct json_doc *doc = NULL;
+    TRY(given_load(dir, PEFT_CONFIG, &doc, l->why));
     const struct json_value config = json_root(doc);
     out->alpha = (float)json_f64_or(config, "lora_alpha", 8);
     out->rank = is_in_use(config, "rank_pattern") ? 0 : json_u32_or(config, "r", 0);
     out->is_rank_stabilized = json_is_true(config, "use_rslora");
     if (!json_has_string(config, "peft_type", "LORA")) {
-        rc = err_set(l->why, SHOAL_EUNSUPPORTED, "it has no " PEFT_CONFIG " of the type LORA");
+        return err_set(l->why, SHOAL_EUNSUPPORTED, "it has no " PEFT_CONFIG " of the type LORA");
     }
-    for (size_t i = 0; rc == SHOAL_OK && i < sizeof(variants) / sizeof(variants[0]); i++) {
+    for (size_t i = 0; i < sizeof(variants) / sizeof(variants[0]); i++) {
         if (is_in_use(config, variants[i])) {
-            rc = err_set(l->why, SHOAL_EUNSUPPORTED,
-                         "\"%s\" is not supported: merge it with PEFT, and pull that folder",
-                         variants[i]);
+            return err_set(l->why, SHOAL_EUNSUPPORTED,
+                           "\"%s\" is not supported: merge it with PEFT, and pull that folder",
+                           variants[i]);
         }
     }
-    json_free(doc);
     for (size_t i = 0; i < sizeof(peft_families) / sizeof(peft_families[0]); i++) {
         if (strcmp(peft_families[i].architecture, arch) == 0) {
             out->family = &peft_families[i];
         }
     }
-    return rc;
+    return SHOAL_OK;
 }
 
 static const struct safetensor *find_peft(const struct peft *peft, unsigned long layer,
@@ -270,11 +262,7 @@ static enum shoal_err read_peft_pair(struct lora *l, const struct peft *peft, si
     if (rest == NULL || strcmp(rest, module->ours) != 0 || a == NULL || b == NULL || p->rank > 0) {
         return SHOAL_OK;
     }
-    const enum shoal_err rc = begin_pair(
-        l, i, (struct lora_shapes){ a->rows, a->cols, b->rows, b->cols });
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
+    TRY(begin_pair(l, i, (struct lora_shapes){ a->rows, a->cols, b->rows, b->cols }));
     if (peft->rank != 0 && peft->rank != p->rank) {
         return err_set(l->why, SHOAL_EINVAL,
                        PEFT_CONFIG " has \"r\": %zu, but its change of %s has the rank %zu",

@@ -275,12 +275,8 @@ static enum shoal_err score_reader(struct reader *r, struct slice text, struct s
     const struct slice question = join(arena, slice_make(query.data, at), SLICE_LIT("what"),
                                        slice_make(word.data + word.len, query.len - at - word.len));
     struct reader_answer answer;
-    const enum shoal_err rc = question.data == NULL
-                                  ? SHOAL_ENOMEM
-                                  : reader_find(r, question, text, UINT64_MAX, &answer, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
+    TRY_ALLOC(question.data);
+    TRY(reader_find(r, question, text, UINT64_MAX, &answer, why));
     size_t choice = answer.end <= begin ? 1 : 0;
     choice = answer.begin >= begin + word.len ? 2 : choice;
     choice = answer.begin == answer.end ? 3 : choice;
@@ -302,12 +298,11 @@ static enum shoal_err score_task(const struct pair_model *m, const struct measur
         return reranker_score(m->reranker, clozes[i].query, others, CHOICES, UINT64_MAX, scores,
                               NULL, why);
     }
-    const enum shoal_err rc = entailment_judge(m->entailment, run->texts[i], others, CHOICES,
-                                               UINT64_MAX, verdicts, why);
-    for (size_t k = 0; rc == SHOAL_OK && k < CHOICES; k++) {
+    TRY(entailment_judge(m->entailment, run->texts[i], others, CHOICES, UINT64_MAX, verdicts, why));
+    for (size_t k = 0; k < CHOICES; k++) {
         scores[k] = verdicts[k].entailment;
     }
-    return rc;
+    return SHOAL_OK;
 }
 
 static enum shoal_err open_pair_model(const struct measure_run *run, struct pair_model *m,

@@ -139,10 +139,7 @@ static enum shoal_err remove_one_run(struct pruning *p, bool is_first)
             break;
         }
         shrink__progress(p->run.config, "trying layers", done, trials);
-        const enum shoal_err rc = try_without(p, at);
-        if (rc != SHOAL_OK) {
-            return rc;
-        }
+        TRY(try_without(p, at));
         is_tried[at] = true;
         done += is_first || isfinite(p->losses[at]);
     }

@@ -168,10 +168,11 @@ static enum shoal_err write_bytes(const void *data, size_t len, FILE *file, stru
 static enum shoal_err write_rows(const struct rewrite_tensor *t, FILE *file, struct errbuf *why)
 {
     const size_t cols = t->from.cols;
-    float *rows = mem_array(cols, ROWS_AT_ONCE * sizeof(*rows));
-    char *packed = mem_array(ggml_row_size(t->type, (int64_t)cols), ROWS_AT_ONCE);
-    enum shoal_err rc = rows == NULL || packed == NULL ? SHOAL_ENOMEM : SHOAL_OK;
-    for (size_t at = 0; rc == SHOAL_OK && at < t->from.rows; at += ROWS_AT_ONCE) {
+    SCOPED(mem_free) float *rows = mem_array(cols, ROWS_AT_ONCE * sizeof(*rows));
+    SCOPED(mem_free) char *packed = mem_array(ggml_row_size(t->type, (int64_t)cols), ROWS_AT_ONCE);
+    TRY_ALLOC(rows);
+    TRY_ALLOC(packed);
+    for (size_t at = 0; at < t->from.rows; at += ROWS_AT_ONCE) {
         const size_t len = t->from.rows - at < ROWS_AT_ONCE ? t->from.rows - at : ROWS_AT_ONCE;
         for (size_t i = 0; i < len; i++) {
             file_tensor__row(&t->from, at + i, rows + i * cols);
@@ -181,22 +182,18 @@ static enum shoal_err write_rows(const struct rewrite_tensor *t, FILE *file, str
         }
         const size_t bytes = ggml_quantize_chunk(t->type, rows, packed, 0, (int64_t)len,
                                                  (int64_t)cols, t->importance);
-        rc = write_bytes(packed, bytes, file, why);
+        TRY(write_bytes(packed, bytes, file, why));
     }
-    mem_free(rows);
-    mem_free(packed);
-    return rc;
+    return SHOAL_OK;
 }
 
 static enum shoal_err write_tensor(const struct rewrite_tensor *t, FILE *file, struct errbuf *why)
 {
     static const char zeros[GGUF_DEFAULT_ALIGNMENT];
     const size_t bytes = t->from.rows * ggml_row_size(t->type, (int64_t)t->from.cols);
-    const enum shoal_err rc = t->type == t->from.type && t->change == NULL
-                                  ? write_bytes(t->from.data, bytes, file, why)
-                                  : write_rows(t, file, why);
-    return rc == SHOAL_OK ? write_bytes(zeros, GGML_PAD(bytes, sizeof(zeros)) - bytes, file, why)
-                          : rc;
+    TRY(t->type == t->from.type && t->change == NULL ? write_bytes(t->from.data, bytes, file, why)
+                                                     : write_rows(t, file, why));
+    return write_bytes(zeros, GGML_PAD(bytes, sizeof(zeros)) - bytes, file, why);
 }
 
 enum shoal_err rewrite__write(struct rewrite *r, const char *path, const char *step,

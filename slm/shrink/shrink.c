@@ -113,10 +113,7 @@ static enum shoal_err check_base(const struct shrinking *s)
 {
     const struct listed_model *base = s->config->base;
     char found[DIGEST_HEX_LEN + 1];
-    const enum shoal_err rc = digest_path(base->path, found, s->why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
+    TRY(digest_path(base->path, found, s->why));
     if (base->sha256[0] != '\0' && strcasecmp(found, base->sha256) != 0) {
         return err_set(s->why, SHOAL_ECORRUPT, "%s has not its listed SHA-256: fetch it anew",
                        base->path);
@@ -127,12 +124,9 @@ static enum shoal_err check_base(const struct shrinking *s)
 static enum shoal_err begin(struct shrinking *s)
 {
     const struct disk *disk = disk_shared();
-    enum shoal_err rc = check_base(s);
-    rc = rc == SHOAL_OK ? print_path(s, ".gguf.new", s->fresh) : rc;
-    rc = rc == SHOAL_OK ? disk->make_dir(disk->arg, s->config->dir, s->why) : rc;
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
+    TRY(check_base(s));
+    TRY(print_path(s, ".gguf.new", s->fresh));
+    TRY(disk->make_dir(disk->arg, s->config->dir, s->why));
     const int fd = open(s->fresh, O_WRONLY | O_CREAT | O_CLOEXEC, 0666);
     if (fd < 0) {
         return err_errno(s->why, errno, "%s", s->fresh);
@@ -151,25 +145,20 @@ static enum shoal_err keep(struct shrinking *s, struct listed_model *out)
     const struct disk *disk = disk_shared();
     *out = (struct listed_model){ .kind = config->base->kind };
     (void)snprintf(out->name, sizeof(out->name), "%s", config->name);
-    enum shoal_err rc = trial_of_model(s->fresh, config->clock, out, s->why);
-    if (rc != SHOAL_OK || config->is_dry_run) {
-        return rc;
+    TRY(trial_of_model(s->fresh, config->clock, out, s->why));
+    if (config->is_dry_run) {
+        return SHOAL_OK;
     }
-    rc = digest_path(s->fresh, out->sha256, s->why);
-    rc = rc == SHOAL_OK ? sign(config, out, s->why) : rc;
-    rc = rc == SHOAL_OK ? check_name(config, s->why) : rc; /* Minutes have passed. */
-    rc = rc == SHOAL_OK ? print_path(s, ".gguf", out->path) : rc;
-    rc = rc == SHOAL_OK ? disk->sync_file(disk->arg, s->fresh, s->why) : rc;
-    rc = rc == SHOAL_OK ? disk->rename(disk->arg, s->fresh, out->path, s->why) : rc;
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
+    TRY(digest_path(s->fresh, out->sha256, s->why));
+    TRY(sign(config, out, s->why));
+    TRY(check_name(config, s->why)); /* Minutes have passed. */
+    TRY(print_path(s, ".gguf", out->path));
+    TRY(disk->sync_file(disk->arg, s->fresh, s->why));
+    TRY(disk->rename(disk->arg, s->fresh, out->path, s->why));
     memcpy(s->fresh, out->path, sizeof(s->fresh));
-    rc = store_add(config->dir, out, s->why);
-    if (rc == SHOAL_OK) {
-        s->fresh[0] = '\0';
-    }
-    return rc;
+    TRY(store_add(config->dir, out, s->why));
+    s->fresh[0] = '\0';
+    return SHOAL_OK;
 }
 
 static void release(struct shrinking *s)
