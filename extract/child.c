@@ -101,10 +101,7 @@ enum shoal_err child__start(const char *mode, const struct extract_source *sourc
     char program[PATH_MAX];
     char *arguments[] = { program, (char *)mode, NULL, NULL, NULL, NULL };
     int ends[2];
-    enum shoal_err rc = sibling_find(&shoal_extract, program, sizeof(program), why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
+    TRY(sibling_find(&shoal_extract, program, sizeof(program), why));
     if (source != NULL) {
         arguments[2] = (char *)(source->name != NULL ? source->name : "");
         arguments[3] = (char *)(source->type != NULL ? source->type : "");

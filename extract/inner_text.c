@@ -52,20 +52,15 @@ static void put_title(const struct inner_text *t, const struct document *d)
 static enum shoal_err take_piece(void *arg, const struct extract_part *piece)
 {
     const struct inner_text *t = arg;
-    struct arena arena;
     struct document d;
-    arena_init(&arena, PARSED_BYTES_MAX);
-    const enum shoal_err rc = t->format == DOCUMENT_HTML
-                                  ? parse_html(t, piece->text, &arena, &d)
-                                  : document_parse(piece->text, t->format, &arena, &d, t->why);
-    if (rc == SHOAL_OK) {
-        if (piece->number == 0) {
-            put_title(t, &d);
-        }
-        block_parts__copy(t->out, &d, t->depth, piece->number > 0);
+    SCOPED(arena_release) struct arena arena = arena_make(PARSED_BYTES_MAX);
+    TRY(t->format == DOCUMENT_HTML ? parse_html(t, piece->text, &arena, &d)
+                                   : document_parse(piece->text, t->format, &arena, &d, t->why));
+    if (piece->number == 0) {
+        put_title(t, &d);
     }
-    arena_release(&arena);
-    return rc == SHOAL_OK ? t->out->out->failed : rc;
+    block_parts__copy(t->out, &d, t->depth, piece->number > 0);
+    return t->out->out->failed;
 }
 
 enum shoal_err inner_text__put(struct parted_blocks *out, struct slice text,

@@ -33,13 +33,9 @@ enum shoal_err kind__source(struct slice bytes, struct markup *out, struct errbu
         markup_code(out, bytes, ending_of(markup_name(out)), NULL, 0);
         return SHOAL_OK;
     }
-    struct buf found;
-    buf_init(&found, DEFINITIONS_BYTES_MAX);
-    const enum shoal_err rc = definitions__find(syntax, bytes, &found);
-    if (rc == SHOAL_OK) {
-        markup_code(out, bytes, slice_from_str(syntax->language), (const void *)found.data,
-                    found.len / sizeof(struct code_definition));
-    }
-    buf_release(&found);
-    return rc;
+    SCOPED(buf_release) struct buf found = buf_make(DEFINITIONS_BYTES_MAX);
+    TRY(definitions__find(syntax, bytes, &found));
+    markup_code(out, bytes, slice_from_str(syntax->language), (const void *)found.data,
+                found.len / sizeof(struct code_definition));
+    return SHOAL_OK;
 }

@@ -127,10 +127,7 @@ static enum shoal_err convert(const struct picture_file *f, FPDF_DOCUMENT docume
     struct scan scan;
     uint32_t pages = 0;
     while (read_size(f, pages + 1, &size)) {
-        const enum shoal_err rc = add_page(f, ++pages, size, document, why);
-        if (rc != SHOAL_OK) {
-            return rc;
-        }
+        TRY(add_page(f, ++pages, size, document, why));
     }
     if (pages == 0) {
         return err_set(why, SHOAL_EPARSE, "it cannot be decoded");

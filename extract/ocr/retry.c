@@ -139,10 +139,7 @@ enum shoal_err retry__run(const char *language, PIX *gray, int dpi, struct arena
     if (is_unspaced(page)) {
         return SHOAL_OK;
     }
-    enum shoal_err rc = erase_sure_words(page, gray);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    rc = engine__read(language, PSM_SPARSE_TEXT, gray, dpi, arena, &second, why);
-    return rc == SHOAL_OK ? merge(page, &second, arena) : rc;
+    TRY(erase_sure_words(page, gray));
+    TRY(engine__read(language, PSM_SPARSE_TEXT, gray, dpi, arena, &second, why));
+    return merge(page, &second, arena);
 }

@@ -252,12 +252,11 @@ static enum shoal_err recognise_once(struct scan *scan, FPDF_PAGE pdfium, struct
         }
     }
     const bool keeps = scan->kept_len < SCAN_KEPT_PAGES;
-    const enum shoal_err rc = recognise(scan, pdfium, page, keeps ? &scan->arena : &page->arena,
-                                        out, why);
-    if (rc == SHOAL_OK && keeps) {
+    TRY(recognise(scan, pdfium, page, keeps ? &scan->arena : &page->arena, out, why));
+    if (keeps) {
         scan->kept[scan->kept_len++] = (struct scanned_page){ page->number, *out };
     }
-    return rc;
+    return SHOAL_OK;
 }
 
 /* --- as words of the page --------------------------------------------------------------------- */

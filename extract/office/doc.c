@@ -426,11 +426,8 @@ static enum shoal_err write_word_95(struct doc *d, struct errbuf *why)
 
 static enum shoal_err write_document(struct doc *d)
 {
-    enum shoal_err rc = doc_format__read_styles(&d->file);
-    rc = rc == SHOAL_OK ? doc_list__read(&d->file, &d->flow.lists) : rc;
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
+    TRY(doc_format__read_styles(&d->file));
+    TRY(doc_list__read(&d->file, &d->flow.lists));
     write_margins(d);
     write_story(d, DOC_MAIN);
     write_story(d, DOC_BOXES);

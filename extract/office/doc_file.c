@@ -113,10 +113,7 @@ enum shoal_err doc_file__open(struct doc_file *f, struct compound *c, struct err
         buf_init(bufs[i], COMPOUND_STREAM_BYTES_MAX);
     }
     arena_init(&f->arena, ARENA_BYTES_MAX);
-    enum shoal_err rc = compound__read(c, "WordDocument", &f->main, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
+    TRY(compound__read(c, "WordDocument", &f->main, why));
     const uint32_t flags = binary__u16(buf_slice(&f->main), HEAD_FLAGS);
     if ((flags & IS_ENCRYPTED) != 0) {
         return compound__refuse_password(why);
@@ -124,11 +121,11 @@ enum shoal_err doc_file__open(struct doc_file *f, struct compound *c, struct err
     if (doc_file__is_word_95(f)) {
         return SHOAL_OK;
     }
-    rc = compound__read(c, (flags & HAS_TABLE_1) != 0 ? "1Table" : "0Table", &f->tables, why);
-    if (rc == SHOAL_OK && compound__has(c, "Data")) {
-        rc = compound__read(c, "Data", &f->data, why);
+    TRY(compound__read(c, (flags & HAS_TABLE_1) != 0 ? "1Table" : "0Table", &f->tables, why));
+    if (compound__has(c, "Data")) {
+        TRY(compound__read(c, "Data", &f->data, why));
     }
-    return rc != SHOAL_OK ? rc : read_text(f);
+    return read_text(f);
 }
 
 void doc_file__release(struct doc_file *f)

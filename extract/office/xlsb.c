@@ -226,11 +226,8 @@ static enum shoal_err read_sheet(struct xlsb *x, const char *part, struct slice 
 {
     struct office_links links;
     buf_reset(&x->part);
-    enum shoal_err rc = office__links(x->zip, part, &x->book.arena, &links, why);
-    rc = rc == SHOAL_OK ? zip__read(x->zip, part, &x->part, why) : rc;
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
+    TRY(office__links(x->zip, part, &x->book.arena, &links, why));
+    TRY(zip__read(x->zip, part, &x->part, why));
     x->embedded += office__count_embedded(&links);
     worksheet__begin(x->sheet, name);
     for (struct xlsb_record r = { .rest = buf_slice(&x->part) }; next_record(&r);) {

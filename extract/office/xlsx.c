@@ -221,15 +221,9 @@ static enum shoal_err read_sheet(struct xlsx *x, const char *part, struct errbuf
 {
     const struct xml_reader before = { .open = open_before, .close = close_before, .arg = x };
     const struct xml_reader rows = { .open = open_element, .close = close_element, .arg = x };
-    enum shoal_err rc = office__links(x->zip, part, &x->arena, &x->links, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
+    TRY(office__links(x->zip, part, &x->arena, &x->links, why));
     x->embedded += office__count_embedded(&x->links);
-    rc = xml__read(x->zip, part, &before, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
+    TRY(xml__read(x->zip, part, &before, why));
     const struct xml_reader declared = { .open = open_declared, .arg = x };
     for (const struct office_link *l = x->links.links; l < x->links.links + x->links.len; l++) {
         if ((strcmp(l->type, "table") == 0 || strcmp(l->type, "pivotTable") == 0) &&

@@ -194,24 +194,18 @@ static enum shoal_err read_parts(struct zip *zip, struct book_reading *r, struct
     const struct xml_reader texts = { .open = open_in_texts, .close = close_in_texts, .arg = r };
     const struct xml_reader styles = { .open = open_in_styles, .close = close_in_styles, .arg = r };
     const char *part;
-    enum shoal_err rc = office__main_part(zip, &r->book->arena, &part, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    rc = office__links(zip, part, &r->book->arena, &r->links, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    rc = xml__read(zip, part, &workbook, why);
+    TRY(office__main_part(zip, &r->book->arena, &part, why));
+    TRY(office__links(zip, part, &r->book->arena, &r->links, why));
+    TRY(xml__read(zip, part, &workbook, why));
     const struct office_link *link = office__link_of_type(&r->links, "sharedStrings");
-    if (rc == SHOAL_OK && link != NULL) {
-        rc = xml__read(zip, link->target, &texts, why);
+    if (link != NULL) {
+        TRY(xml__read(zip, link->target, &texts, why));
     }
     link = office__link_of_type(&r->links, "styles");
-    if (rc == SHOAL_OK && link != NULL) {
-        rc = xml__read(zip, link->target, &styles, why);
+    if (link != NULL) {
+        TRY(xml__read(zip, link->target, &styles, why));
     }
-    return rc != SHOAL_OK ? rc : workbook__failure(r->book);
+    return workbook__failure(r->book);
 }
 
 enum shoal_err xlsx_book__read(struct zip *zip, struct workbook *book, struct buf *sheets,

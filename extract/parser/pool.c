@@ -79,21 +79,12 @@ static enum shoal_err exchange(struct parser_call *c, int pipe, struct parser_jo
 {
     const struct parser_request *r = c->request;
     struct pipe_head head;
-    enum shoal_err rc = batch__put_texts(jobs, len, &c->message);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    rc = pipe__send(pipe, r->clock, r->deadline_ns, buf_slice(&c->message), &c->why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    rc = pipe__read(pipe, r->clock, r->deadline_ns, &head, &c->message, &c->why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    rc = head.kind == PIPE_BATCH && head.code == len
-             ? batch__take_results(buf_slice(&c->message), r->arena, jobs, len)
-             : SHOAL_EPROTO;
+    TRY(batch__put_texts(jobs, len, &c->message));
+    TRY(pipe__send(pipe, r->clock, r->deadline_ns, buf_slice(&c->message), &c->why));
+    TRY(pipe__read(pipe, r->clock, r->deadline_ns, &head, &c->message, &c->why));
+    const enum shoal_err rc = head.kind == PIPE_BATCH && head.code == len
+                                  ? batch__take_results(buf_slice(&c->message), r->arena, jobs, len)
+                                  : SHOAL_EPROTO;
     if (rc == SHOAL_OK && !head.flag) {
         child__warn_unconfined();
     }

@@ -78,15 +78,11 @@ enum shoal_err parser_worker__run(void)
                                      .cpu_s = CPU_S };
     bool is_confined = false;
     struct pipe_head head;
-    struct buf texts;
-    struct buf answer;
-    buf_init(&texts, BATCH_MESSAGE_BYTES_MAX);
-    buf_init(&answer, BATCH_MESSAGE_BYTES_MAX);
-    enum shoal_err rc = sandbox_enter(&sandbox, &is_confined, NULL);
-    while (rc == SHOAL_OK && pipe__read(STDIN_FILENO, NULL, 0, &head, &texts, NULL) == SHOAL_OK) {
-        rc = answer_batch(buf_slice(&texts), is_confined, &answer);
+    SCOPED(buf_release) struct buf texts = buf_make(BATCH_MESSAGE_BYTES_MAX);
+    SCOPED(buf_release) struct buf answer = buf_make(BATCH_MESSAGE_BYTES_MAX);
+    TRY(sandbox_enter(&sandbox, &is_confined, NULL));
+    while (pipe__read(STDIN_FILENO, NULL, 0, &head, &texts, NULL) == SHOAL_OK) {
+        TRY(answer_batch(buf_slice(&texts), is_confined, &answer));
     }
-    buf_release(&texts);
-    buf_release(&answer);
-    return rc;
+    return SHOAL_OK;
 }

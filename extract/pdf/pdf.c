@@ -126,10 +126,7 @@ static enum shoal_err look_at_pages(struct pdf *pdf, struct errbuf *why)
     uint32_t step = pdf->file.pages / FIRST_LOOK_PAGES + 1;
     for (uint32_t number = 1; number <= pdf->file.pages; number += step) {
         struct pdf_page *page;
-        enum shoal_err rc = read_page(pdf, number, &page, why);
-        if (rc != SHOAL_OK) {
-            return rc;
-        }
+        TRY(read_page(pdf, number, &page, why));
         if (page != NULL) {
             pdf_fonts__add(&pdf->file.fonts, page);
             pdf_vocabulary__add(&pdf->file.vocabulary, page);
@@ -233,18 +230,9 @@ static enum shoal_err convert(struct pdf *pdf, struct errbuf *why)
     if (FPDF_GetFormType(pdf->source.document) == FORMTYPE_XFA_FULL) {
         markup_warn(pdf->out, "its XFA form is not read: print it to a new PDF file");
     }
-    enum shoal_err rc = look_at_pages(pdf, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    rc = pdf_outline__read(pdf->source.document, &pdf->arena, &pdf->file.outline);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    rc = write_pages(pdf, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
+    TRY(look_at_pages(pdf, why));
+    TRY(pdf_outline__read(pdf->source.document, &pdf->arena, &pdf->file.outline));
+    TRY(write_pages(pdf, why));
     markup_page(pdf->out, pdf->file.pages); /* The last pages count, even if they have no text. */
     pdf->has_text |= pdf_attachment__write(pdf->source.document, pdf->out);
     return pdf->has_text ? SHOAL_OK : name_lack_of_text(pdf, why);
@@ -283,13 +271,10 @@ enum shoal_err kind__pdf(struct slice bytes, struct markup *out, struct errbuf *
 {
     FPDF_DOCUMENT document;
     struct scan scan;
-    enum shoal_err rc = pdf__open(bytes, &document, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
+    TRY(pdf__open(bytes, &document, why));
     int pages = FPDF_GetPageCount(document);
     scan__init(&scan, pages > 0 ? (uint32_t)pages : 0);
-    rc = pdf__convert(document, &scan, out, why);
+    const enum shoal_err rc = pdf__convert(document, &scan, out, why);
     scan__release(&scan);
     FPDF_CloseDocument(document);
     return rc;

@@ -109,9 +109,8 @@ static enum shoal_err write_line(struct pdf_layout *l, const struct pdf_row *row
                              .column_left = left,
                              .column_right = l->has_whole_lines ? INFINITY : right,
                              .is_right_to_left = first->is_right_to_left };
-    struct buf text;
+    SCOPED(buf_release) struct buf text = buf_make(1u << 30);
     size_t bold = 0;
-    buf_init(&text, 1u << 30);
     for (size_t i = 0; i < row->len; i++) {
         bool is_last_first = first->is_right_to_left;
         const struct pdf_piece *p = &row->pieces[is_last_first ? row->len - 1 - i : i];
@@ -126,10 +125,7 @@ static enum shoal_err write_line(struct pdf_layout *l, const struct pdf_row *row
         }
         buf_append_slice(&text, p->text);
     }
-    enum shoal_err rc = text.failed;
-    if (rc != SHOAL_OK) {
-        goto done;
-    }
+    TRY(text.failed);
     line.text = buf_slice(&text);
     line.label_len = pdf_segment__label(line.text);
     line.is_sum = pdf_segment__is_sum(row) && !line.is_right_to_left;
@@ -141,9 +137,7 @@ static enum shoal_err write_line(struct pdf_layout *l, const struct pdf_row *row
     line.is_pasted = first->words->is_pasted;
     line.is_bold = 4 * bold > 3 * text.len; /* the number before a heading may not be */
     pdf_table_writer__line(&l->tables, l->flow, &line, l->is_aside);
-done:
-    buf_release(&text);
-    return rc;
+    return SHOAL_OK;
 }
 
 /* Tells whether a labelled value begins with this piece, far from the text on its left. */
@@ -307,13 +301,12 @@ static enum shoal_err read_rows(struct pdf_layout *l, const struct pdf_row *rows
     if (depth == DEPTH_MAX || !pdf_columns__find(rows, len, &l->page->rules[l->flow->turn], &c)) {
         return read_column(l, rows, len, depth);
     }
-    enum shoal_err rc = read_rows(l, rows, c.begin, depth + 1);
-    for (struct pdf_columns block = c; block.begin < c.end && rc == SHOAL_OK;
-         block.begin = block.end) {
+    TRY(read_rows(l, rows, c.begin, depth + 1));
+    for (struct pdf_columns block = c; block.begin < c.end; block.begin = block.end) {
         block.end = pdf_columns__block_end(&c, rows, block.begin);
-        rc = read_sides(l, rows, &block, depth);
+        TRY(read_sides(l, rows, &block, depth));
     }
-    return rc == SHOAL_OK ? read_rows(l, rows + c.end, len - c.end, depth + 1) : rc;
+    return read_rows(l, rows + c.end, len - c.end, depth + 1);
 }
 
 /* --- asides ----------------------------------------------------------------------------------- */

@@ -118,10 +118,7 @@ enum shoal_err pdf_outline__read(FPDF_DOCUMENT document, struct arena *arena,
     size_t depth = 0;
     FPDF_BOOKMARK at = FPDFBookmark_GetFirstChild(document, NULL);
     for (size_t steps = 0; at != NULL && steps < PDF_OUTLINE_MAX; steps++) {
-        enum shoal_err rc = add_entry(document, at, (unsigned)depth + 1, arena, out);
-        if (rc != SHOAL_OK) {
-            return rc;
-        }
+        TRY(add_entry(document, at, (unsigned)depth + 1, arena, out));
         FPDF_BOOKMARK child = depth + 1 < PDF_OUTLINE_LEVELS
                                   ? FPDFBookmark_GetFirstChild(document, at)
                                   : NULL;

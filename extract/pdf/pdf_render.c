@@ -133,11 +133,8 @@ enum shoal_err pdf_render__page(struct slice bytes, uint32_t number, struct buf 
                                 struct errbuf *why)
 {
     FPDF_DOCUMENT document = NULL;
-    enum shoal_err rc = pdf__open(bytes, &document, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    rc = render_number(document, number, png, why);
+    TRY(pdf__open(bytes, &document, why));
+    const enum shoal_err rc = render_number(document, number, png, why);
     FPDF_CloseDocument(document);
     return rc;
 }

@@ -213,8 +213,7 @@ static bool lacks_outer_cells(const struct region_finder *f, const struct pdf_ro
 static enum shoal_err try_segments(struct region_finder *f, const struct pdf_row *rows, size_t len,
                                    struct pdf_box region, enum pdf_evidence evidence)
 {
-    enum shoal_err rc = SHOAL_OK;
-    for (size_t at = 0, end = 0; at < len && rc == SHOAL_OK; at = end) {
+    for (size_t at = 0, end = 0; at < len; at = end) {
         end = at + pdf_segment__end(rows + at, len - at, f->rules);
         struct pdf_columns sides = { .begin = at, .end = end };
         const bool is_cut = end - at < len;
@@ -225,10 +224,10 @@ static enum shoal_err try_segments(struct region_finder *f, const struct pdf_row
             continue;
         }
         if (!lacks_outer_cells(f, rows + at)) {
-            rc = try_rows(f, rows + at, end - at, region, evidence, 0);
+            TRY(try_rows(f, rows + at, end - at, region, evidence, 0));
         }
     }
-    return rc;
+    return SHOAL_OK;
 }
 
 /* Collects the parts of the page's rows between two places. */
@@ -423,11 +422,10 @@ static enum shoal_err find_grids(struct region_finder *f)
         }
     }
     qsort(boxes, len, sizeof(*boxes), compare_areas);
-    enum shoal_err rc = SHOAL_OK;
-    for (size_t i = len; i > 0 && rc == SHOAL_OK && f->tries < TRIES_MAX; i--) {
-        rc = try_grid(f, boxes[i - 1]); /* A table comes before the frame around it. */
+    for (size_t i = len; i > 0 && f->tries < TRIES_MAX; i--) {
+        TRY(try_grid(f, boxes[i - 1])); /* A table comes before the frame around it. */
     }
-    return rc;
+    return SHOAL_OK;
 }
 
 /* --- rules of one width ----------------------------------------------------------------------- */

@@ -172,10 +172,7 @@ static enum shoal_err write_blocks(struct pdf_table_writer *w, struct pdf_flow *
     pdf_table_writer__pause(w);
     pdf_flow__begin_table(flow);
     for (size_t row = 0; row < t->rows; row++) {
-        const enum shoal_err rc = read_row(t, row, &flow->file->vocabulary, &w->row);
-        if (rc != SHOAL_OK) {
-            return rc;
-        }
+        TRY(read_row(t, row, &flow->file->vocabulary, &w->row));
         note_line(w, buf_slice(&w->row.text), false);
         const struct slice *end = w->row.list + t->columns;
         for (const struct slice *cell = w->row.list; cell < end;) {
