@@ -114,14 +114,9 @@ static enum shoal_err take_document(void *follower, struct json_value document)
     struct tree_entry *e = NULL;
     const struct slice source = json_string_or(document, "source", "");
     (void)slice_put(id, sizeof(id), 0, json_string_or(document, "id", ""));
-    enum shoal_err rc = place(f, id, source, &e);
-    if (rc == SHOAL_OK && e != NULL) {
-        rc = set_document_id(e, id);
-    }
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
+    TRY(place(f, id, source, &e));
     if (e != NULL) {
+        TRY(set_document_id(e, id));
         follower__take_document(f, e, document);
         e->is_outdated = follower__is_read_better(f, document);
     }
@@ -243,9 +238,8 @@ static enum shoal_err ask_about(struct follower *f, struct tree_entry *const *en
 static enum shoal_err ask_about_queue(struct follower *f, enum tree_queue queue, struct errbuf *why)
 {
     struct tree_entry *some[FILES_PER_REQUEST];
-    enum shoal_err rc = SHOAL_OK;
     struct tree_entry *e = tree_first(&f->tree, queue);
-    while (e != NULL && rc == SHOAL_OK) {
+    while (e != NULL) {
         size_t len = 0;
         for (; e != NULL && len < FILES_PER_REQUEST; e = TAILQ_NEXT(e, queued)) {
             if (e->loaded < f->turn || (queue == QUEUE_FOUND && e->stamp.hash != e->stored_hash)) {
@@ -253,9 +247,9 @@ static enum shoal_err ask_about_queue(struct follower *f, enum tree_queue queue,
                 some[len++] = e;
             }
         }
-        rc = len == 0 ? SHOAL_OK : ask_about(f, some, len, why);
+        TRY(len == 0 ? SHOAL_OK : ask_about(f, some, len, why));
     }
-    return rc;
+    return SHOAL_OK;
 }
 
 /* --- what is found ---------------------------------------------------------------------------- */

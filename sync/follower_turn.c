@@ -231,10 +231,7 @@ static enum shoal_err schedule(struct follower *f)
     struct tree_entry *e;
     await_withdrawn(f, QUEUE_GONE);
     await_withdrawn(f, QUEUE_FOUND);
-    const enum shoal_err rc = find_renamed(f);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
+    TRY(find_renamed(f));
     const bool is_brief = t->queues[QUEUE_FOUND].len <= FOLLOWER_BRIEF_FILES &&
                           t->queues[QUEUE_FOUND].bytes <= FOLLOWER_BRIEF_BYTES;
     bool has_new = false;

@@ -110,12 +110,9 @@ static enum shoal_err open_job(struct follower_worker *w, struct follower_job *j
     struct ingest_file *file = job->file;
     struct stat st;
     file->fd = is_local ? follower__open(f, job->root, file->path) : -1;
-    const enum shoal_err rc = is_local ? SHOAL_OK
-                                       : follower__fetch(f, follower__below(job->root, file->path),
-                                                         bytes_max(f), &file->fd, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
+    TRY(is_local ? SHOAL_OK
+                 : follower__fetch(f, follower__below(job->root, file->path), bytes_max(f),
+                                   &file->fd, why));
     if (file->fd < 0 || fstat(file->fd, &st) != 0) {
         return err_errno(why, errno, "cannot read it");
     }

@@ -165,12 +165,8 @@ static enum shoal_err send_file(struct file_reading *r, struct errbuf *why)
                                            .ocr = r->options.ocr,
                                            .on_scan = on_scan,
                                            .is_canceled = is_canceled };
-    enum shoal_err rc = SHOAL_OK;
     if (r->file->changed_ns != files_changed_ns(r->before)) {
-        rc = read_hash(r->fd, r->file->hash, r->sender->report, why);
-    }
-    if (rc != SHOAL_OK) {
-        return rc;
+        TRY(read_hash(r->fd, r->file->hash, r->sender->report, why));
     }
     if (lseek(r->fd, 0, SEEK_SET) != 0) {
         return err_errno(why, errno, "reading it from its beginning");
@@ -187,8 +183,8 @@ static enum shoal_err send_file(struct file_reading *r, struct errbuf *why)
     }
     struct extract_session *session = r->options.session;
     session->has_stopped = false;
-    rc = extract_session_file(session, &source, clock, clock_mono_ns(clock) + EXTRACT_NS, on_part,
-                              r, why);
+    const enum shoal_err rc = extract_session_file(
+        session, &source, clock, clock_mono_ns(clock) + EXTRACT_NS, on_part, r, why);
     r->file->needs_ocr = r->file->needs_ocr || session->has_stopped;
     if (rc == SHOAL_OK || r->options.kind != SEND_DRAFT || r->is_stopped) {
         return rc;
