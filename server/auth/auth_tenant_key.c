@@ -32,11 +32,7 @@ static enum shoal_err identify(const struct auth_request *request, struct caller
 {
     struct access_found found;
     bool ok = true;
-    const enum shoal_err rc = access_find(request->map, request->credential, request->now_s, &found,
-                                          why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
+    TRY(access_find(request->map, request->credential, request->now_s, &found, why));
     const struct access_key *k = found.key;
     *out = (struct caller){ .kind = CALLER_TENANT, .has_tenant_key = true };
     (void)snprintf(out->name, sizeof(out->name), "%s/%s", found.tenant->name, k->id);

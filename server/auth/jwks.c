@@ -107,20 +107,17 @@ static enum shoal_err read_keys(struct jwks *set, struct slice text, struct errb
 {
     struct json_value list;
     struct json_value jwk;
-    enum shoal_err rc = json_parse(text, &set->doc, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
+    TRY(json_parse(text, &set->doc, why));
     if (!json_get(json_root(set->doc), "keys", &list) || json_kind(list) != JSON_ARRAY) {
         return err_set(why, SHOAL_EPARSE, "the reply has no list of keys");
     }
     if (json_len(list) > JWKS_KEYS_MAX) {
         return err_set(why, SHOAL_ETOOBIG, "the reply has more than %d keys", JWKS_KEYS_MAX);
     }
-    for (struct json_iter it = json_iter(list); rc == SHOAL_OK && json_next(&it, NULL, &jwk);) {
-        rc = add_key(set, jwk);
+    for (struct json_iter it = json_iter(list); json_next(&it, NULL, &jwk);) {
+        TRY(add_key(set, jwk));
     }
-    return rc;
+    return SHOAL_OK;
 }
 
 enum shoal_err jwks_new(struct slice text, struct metric_counter *verifications, struct jwks **out,
@@ -234,10 +231,7 @@ enum shoal_err jwks_verify(struct jwks *set, const struct jwt *token)
     if (is_cached) {
         return SHOAL_OK;
     }
-    const enum shoal_err rc = try_keys(set, token);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
+    TRY(try_keys(set, token));
     mutex_lock(&set->lock);
     memmove(bucket + 1, bucket, (CACHE_WAYS - 1) * DIGEST_LEN);
     memcpy(bucket[0], digest, DIGEST_LEN);

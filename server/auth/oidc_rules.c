@@ -161,16 +161,12 @@ enum shoal_err oidc_rules_init(struct oidc_rules *rules, const char *text, bool 
     text = text == NULL ? "" : text;
     rules->len = 0;
     rules->text = mem_strndup(text, strlen(text));
-    if (rules->text == NULL) {
-        return SHOAL_ENOMEM;
-    }
+    TRY_ALLOC(rules->text);
     for (char *line = strtok_r(rules->text, "\n", &rest); line != NULL;
          line = strtok_r(NULL, "\n", &rest)) {
         const int len = (int)strlen(line);
-        const enum shoal_err rc = add_line(rules, line, has_tenants, why);
-        if (rc != SHOAL_OK) {
-            return err_prefix(why, rc, "--oidc-grant \"%.*s\"", len, text + (line - rules->text));
-        }
+        TRY_PREFIX(add_line(rules, line, has_tenants, why), why, "--oidc-grant \"%.*s\"", len,
+                   text + (line - rules->text));
     }
     return SHOAL_OK;
 }

@@ -85,10 +85,7 @@ enum shoal_err ticket_read(struct slice key, struct slice ticket, const struct c
                        "some points have a ticket that this collection has not issued; store "
                        "their documents again");
     }
-    const enum shoal_err rc = json_parse(claims, &doc, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
+    TRY(json_parse(claims, &doc, why));
     bool ok = true;
     *owner = auth__copy(arena, json_string_or(json_root(doc), "owner", ""), &ok);
     const bool is_tenant = json_get_string(json_root(doc), "key", &id);

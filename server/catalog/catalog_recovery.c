@@ -137,19 +137,15 @@ enum shoal_err catalog_recovery_plan(struct catalog_recovery *r, const struct ca
     r->epoch = m->epoch;
     r->shards_len = 0;
     r->shards = arena_array(arena, len, sizeof(*r->shards));
-    if (r->shards == NULL) {
-        return SHOAL_ENOMEM;
-    }
+    TRY_ALLOC(r->shards);
     for (size_t i = 0; i < m->collections_len; i++) {
         const struct catalog_collection *c = m->collections[i];
         for (size_t s = 0; s < catalog_serving_len(c) && !catalog_is_pending(c); s++) {
             struct recovery_shard *next = &r->shards[r->shards_len];
             bool is_stuck = false;
             *next = (struct recovery_shard){ .of = c, .number = s };
-            const enum shoal_err rc = plan_shard(r, &c->shards[s], ask, arg, next, &is_stuck, why);
-            if (rc != SHOAL_OK) {
-                return err_prefix(why, rc, "shard %zu of `%s`", s, c->name);
-            }
+            TRY_PREFIX(plan_shard(r, &c->shards[s], ask, arg, next, &is_stuck, why), why,
+                       "shard %zu of `%s`", s, c->name);
             r->shards_len += is_stuck;
         }
     }

@@ -26,9 +26,7 @@ enum shoal_err settings_take_lengths(struct json_reader *r, struct json_value v,
         return json_wrong(r, v, "an object of vectors' names");
     }
     *out = (struct length_list){ .list = arena_array(r->arena, json_len(v), sizeof(*out->list)) };
-    if (out->list == NULL) {
-        return SHOAL_ENOMEM;
-    }
+    TRY_ALLOC(out->list);
     for (struct json_iter it = json_iter(v); json_next(&it, &name, &member);) {
         struct named_length *length = &out->list[out->len++];
         length->name = slice_make(arena_strndup(r->arena, name.data, name.len), name.len);
@@ -36,10 +34,7 @@ enum shoal_err settings_take_lengths(struct json_reader *r, struct json_value v,
         if (length->name.data == NULL || length->settings == NULL) {
             return SHOAL_ENOMEM;
         }
-        enum shoal_err rc = json_read_record(r, member, t, length->settings);
-        if (rc != SHOAL_OK) {
-            return rc;
-        }
+        TRY(json_read_record(r, member, t, length->settings));
     }
     return SHOAL_OK;
 }

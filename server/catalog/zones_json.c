@@ -12,11 +12,7 @@ enum shoal_err zones_json_read(struct json_value v, struct zone_set *out, struct
     }
     for (struct json_iter it = json_iter(v); json_next(&it, NULL, &item);) {
         struct slice name = { NULL, 0 };
-        const enum shoal_err rc = zone_set_add(
-            &set, json_string(item, &name) ? name : SLICE_LIT(""), why);
-        if (rc != SHOAL_OK) {
-            return rc;
-        }
+        TRY(zone_set_add(&set, json_string(item, &name) ? name : SLICE_LIT(""), why));
     }
     *out = set;
     return SHOAL_OK;
@@ -34,14 +30,9 @@ void zones_json_print(struct json_writer *w, struct slice list)
 enum shoal_err zones_json_take(struct json_reader *r, struct json_value v, void *slice_out)
 {
     struct zone_set set;
-    const enum shoal_err rc = zones_json_read(v, &set, r->why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
+    TRY(zones_json_read(v, &set, r->why));
     const char *list = arena_strndup(r->arena, set.list, strlen(set.list));
-    if (list == NULL) {
-        return SHOAL_ENOMEM;
-    }
+    TRY_ALLOC(list);
     *(struct slice *)slice_out = slice_from_str(list);
     return SHOAL_OK;
 }

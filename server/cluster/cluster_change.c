@@ -127,9 +127,8 @@ static enum shoal_err print_rebalance(struct cluster_draft *d)
         d->splits->list[i].state = CLUSTER_SPLIT_ADVISED;
     }
     size_t len = 0;
-    const enum shoal_err rc = catalog_balance(d->view->map, size_of, d->view, d->steps,
-                                              CATALOG_STEPS_MAX, &len);
-    return rc == SHOAL_OK ? catalog_command_plan(d->command, d->steps, len) : rc;
+    TRY(catalog_balance(d->view->map, size_of, d->view, d->steps, CATALOG_STEPS_MAX, &len));
+    return catalog_command_plan(d->command, d->steps, len);
 }
 
 static enum shoal_err print_command(struct cluster_draft *d)

@@ -193,17 +193,15 @@ enum shoal_err replicas_compare(struct gateway *g, const struct collection *c,
                                 const struct query_context *ctx, size_t *unmet, struct errbuf *why)
 {
     const struct gateway_config *config = gateway_parts(g);
-    struct catalog_map *m = directory_map(config->directory);
+    SCOPED(catalog_map_unref) struct catalog_map *m = directory_map(config->directory);
     const struct catalog_collection *of = catalog_map_find(m, slice_from_str(c->name));
-    enum shoal_err rc = SHOAL_OK;
     *unmet = 0;
-    for (size_t i = 0; of != NULL && i < of->shards_len && rc == SHOAL_OK; i++) {
+    for (size_t i = 0; of != NULL && i < of->shards_len; i++) {
         struct shard_comparison comparison;
         list_replicas(config, m, &of->shards[i], ctx->deadline_ns, &comparison);
         if (comparison.len > 1 && has_shard(c, comparison.shard)) {
-            rc = compare_shard(&comparison, unmet, why);
+            TRY(compare_shard(&comparison, unmet, why));
         }
     }
-    catalog_map_unref(m);
-    return rc;
+    return SHOAL_OK;
 }

@@ -41,15 +41,9 @@ enum shoal_err collection_index_all(const struct collection *c, const struct col
                                     const struct query_context *ctx, struct errbuf *why)
 {
     struct query_info info;
-    enum shoal_err rc = query_info(c, ctx, &info, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
+    TRY(query_info(c, ctx, &info, why));
     for (size_t i = 0; i < info.fields_len; i++) {
-        rc = write_index(part, ctx, OP_CREATE_INDEX, &info.fields[i], why);
-        if (rc != SHOAL_OK) {
-            return rc;
-        }
+        TRY(write_index(part, ctx, OP_CREATE_INDEX, &info.fields[i], why));
     }
     return SHOAL_OK;
 }

@@ -67,23 +67,17 @@ enum shoal_err copy_settings_inherit(struct collection_settings *copy,
 {
     static const size_t with_embedder[] = { AT(vectors), AT(sparse_vectors), AT(embedder),
                                             AT(standby) };
-    enum shoal_err rc = check(copy, source, name, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
+    TRY(check(copy, source, name, why));
     copy->access = source->access;
     copy->has_readers = copy->has_readers || copy->access.rules.len > 0;
-    rc = settings_inherit(copy, source, AT(sharding), arena);
-    rc = rc == SHOAL_OK ? settings_inherit(copy, source, AT(keep_originals), arena) : rc;
-    rc = rc == SHOAL_OK ? settings_inherit(copy, source, AT(chunk_words), arena) : rc;
-    if (rc != SHOAL_OK || source->embedder.len == 0) {
-        return rc;
+    TRY(settings_inherit(copy, source, AT(sharding), arena));
+    TRY(settings_inherit(copy, source, AT(keep_originals), arena));
+    TRY(settings_inherit(copy, source, AT(chunk_words), arena));
+    if (source->embedder.len == 0) {
+        return SHOAL_OK;
     }
     for (size_t i = 0; i < sizeof(with_embedder) / sizeof(with_embedder[0]); i++) {
-        rc = settings_inherit(copy, source, with_embedder[i], arena);
-        if (rc != SHOAL_OK) {
-            return rc;
-        }
+        TRY(settings_inherit(copy, source, with_embedder[i], arena));
     }
     return settings_set_embedder(copy, source->embedder, source->embedder_config, arena);
 }

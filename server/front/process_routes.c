@@ -47,10 +47,7 @@ enum shoal_err rest_get_root(struct rest_call *call)
 static enum shoal_err answer_text(struct rest_call *call, unsigned status, const char *text)
 {
     struct buf *out = NULL;
-    const enum shoal_err rc = rest_text(call, "text/plain; charset=utf-8", &out);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
+    TRY(rest_text(call, "text/plain; charset=utf-8", &out));
     rest_status(call, status);
     return buf_append_str(out, text);
 }

@@ -73,24 +73,22 @@ enum shoal_err gateway_check_drop(struct gateway *g, struct slice name, struct e
 enum shoal_err gateway_await_fences(struct gateway *g, struct slice name, uint64_t deadline_ns,
                                     struct errbuf *why)
 {
-    enum shoal_err rc = SHOAL_OK;
-    for (bool waits = true; waits && rc == SHOAL_OK;) {
-        struct catalog_map *m = gateway_map(g);
+    for (bool waits = true; waits;) {
+        SCOPED(catalog_map_unref) struct catalog_map *m = gateway_map(g);
         const struct catalog_collection *c = catalog_map_resolve(m, name);
         const struct catalog_fence *f = catalog_fence_find(m, c == NULL ? name
                                                                         : slice_from_str(c->name));
         waits = f != NULL;
         if (waits && gateway_wait_map(g, m->epoch, deadline_ns) != SHOAL_OK) {
             const struct catalog_node *n = catalog_map_node(m, f->nodes[0]);
-            rc = err_set_about(why, ERR_ABOUT_REQUEST, SHOAL_EUNAVAILABLE,
-                               "node %s may still take writes to a dropped shard of `%.*s`; %s",
-                               n == NULL ? "(removed)" : n->name, (int)name.len, name.data,
-                               f->is_expired ? "bring it back or remove it, and repeat"
-                                             : "repeat in 15 s");
+            return err_set_about(why, ERR_ABOUT_REQUEST, SHOAL_EUNAVAILABLE,
+                                 "node %s may still take writes to a dropped shard of `%.*s`; %s",
+                                 n == NULL ? "(removed)" : n->name, (int)name.len, name.data,
+                                 f->is_expired ? "bring it back or remove it, and repeat"
+                                               : "repeat in 15 s");
         }
-        catalog_map_unref(m);
     }
-    return rc;
+    return SHOAL_OK;
 }
 
 /* The mark stands before all that users have given. A restored collection keeps it as a warning. */

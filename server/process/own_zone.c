@@ -64,10 +64,9 @@ static enum shoal_err read_certificate(const char *path, struct own_zone *out, s
 static enum shoal_err find(const struct options *o, struct own_zone *out, struct errbuf *why)
 {
     *out = (struct own_zone){ .is_certified = false };
-    const enum shoal_err rc = o->tls_ca == NULL ? SHOAL_OK
-                                                : read_certificate(o->tls_cert, out, why);
-    if (rc != SHOAL_OK || o->zone == NULL) {
-        return rc;
+    TRY(o->tls_ca == NULL ? SHOAL_OK : read_certificate(o->tls_cert, out, why));
+    if (o->zone == NULL) {
+        return SHOAL_OK;
     }
     if (zone_check_name(slice_from_str(o->zone), why) != SHOAL_OK) {
         return err_prefix(why, SHOAL_EINVAL, "--zone");
@@ -87,22 +86,19 @@ enum shoal_err own_zone_set(const struct options *o, struct transport *t, struct
         return err_prefix(why, SHOAL_EINVAL, "--backup-zone");
     }
     struct own_zone zone;
-    const enum shoal_err rc = find(o, &zone, why);
-    if (rc == SHOAL_OK) {
-        memcpy(t->zone, zone.name, sizeof(t->zone));
-        t->is_zone_certified = zone.is_certified;
-    }
-    return rc;
+    TRY(find(o, &zone, why));
+    memcpy(t->zone, zone.name, sizeof(t->zone));
+    t->is_zone_certified = zone.is_certified;
+    return SHOAL_OK;
 }
 
 enum shoal_err own_zone_check(const struct options *o, const struct transport *t,
                               struct errbuf *why)
 {
     struct own_zone zone;
-    const enum shoal_err rc = find(o, &zone, why);
-    if (rc != SHOAL_OK ||
-        (strcmp(zone.name, t->zone) == 0 && zone.is_certified == t->is_zone_certified)) {
-        return rc;
+    TRY(find(o, &zone, why));
+    if (strcmp(zone.name, t->zone) == 0 && zone.is_certified == t->is_zone_certified) {
+        return SHOAL_OK;
     }
     return err_set(why, SHOAL_EINVAL,
                    "the new certificate differs from the last in its zone; restart the process");

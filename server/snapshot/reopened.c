@@ -68,11 +68,10 @@ static enum shoal_err remember(void *arg, const struct point_id *id, struct json
     struct reopened *r = arg;
     struct listed_document d = { .id = *id };
     struct json_value list;
-    const enum shoal_err rc = json_given(payload, READERS_MEMBER, &list)
-                                  ? json_keep(&(struct json_reader){ .arena = &r->arena }, list,
-                                              &d.readers)
-                                  : SHOAL_OK;
-    return rc == SHOAL_OK ? buf_append(&r->before, &d, sizeof(d)) : rc;
+    if (json_given(payload, READERS_MEMBER, &list)) {
+        TRY(json_keep(&(struct json_reader){ .arena = &r->arena }, list, &d.readers));
+    }
+    return buf_append(&r->before, &d, sizeof(d));
 }
 
 void reopened_begin(struct reopened *r, struct gateway *g, struct slice collection)

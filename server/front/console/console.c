@@ -29,10 +29,7 @@ bool console_is_wanted(const struct rest_call *call)
 enum shoal_err console_redirect(struct rest_call *call)
 {
     struct buf *out = NULL;
-    const enum shoal_err rc = rest_text(call, "text/plain; charset=utf-8", &out);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
+    TRY(rest_text(call, "text/plain; charset=utf-8", &out));
     rest_status(call, 302);
     http_response_field(call->res, "Location", "/dashboard");
     return buf_append_str(out, "The console is at /dashboard\n");
@@ -66,10 +63,7 @@ enum shoal_err rest_get_console(struct rest_call *call)
         return err_set(&call->base.why, SHOAL_ENOTFOUND, "the console has no such file");
     }
     struct buf *out = NULL;
-    const enum shoal_err rc = rest_text(call, content_type(file), &out);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
+    TRY(rest_text(call, content_type(file), &out));
     http_response_field(call->res, "Content-Security-Policy", SECURITY_POLICY);
     http_response_field(call->res, "X-Content-Type-Options", "nosniff");
     http_response_field(call->res, "Referrer-Policy", "same-origin");

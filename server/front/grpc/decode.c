@@ -85,12 +85,8 @@ static enum shoal_err view(struct proto_decoder *d, const struct proto_message *
     while (bytes.len > 0) {
         struct protobuf_record r;
         const char *at = bytes.data;
-        const enum shoal_err rc = protobuf_take(&bytes, &r)
-                                      ? note_record(d, out, &r, at)
-                                      : err_set(d->why, SHOAL_EINVAL, "the message is damaged");
-        if (rc != SHOAL_OK) {
-            return rc;
-        }
+        TRY(protobuf_take(&bytes, &r) ? note_record(d, out, &r, at)
+                                      : err_set(d->why, SHOAL_EINVAL, "the message is damaged"));
     }
     return SHOAL_OK;
 }
@@ -211,16 +207,10 @@ static enum shoal_err put_entry(struct proto_decoder *d, const struct proto_mess
                                 struct slice bytes)
 {
     struct proto_view entry;
-    enum shoal_err rc = view(d, type, bytes, &entry);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
+    TRY(view(d, type, bytes, &entry));
     const struct slice key = record_of(&entry, &type->fields[0]).bytes;
     const struct protobuf_record value = record_of(&entry, &type->fields[1]);
-    rc = check_text(d, key);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
+    TRY(check_text(d, key));
     json_build_key(d->b, key);
     return put_value(d, &type->fields[1], &value);
 }
@@ -236,10 +226,9 @@ static enum shoal_err put_elements(struct proto_decoder *d, struct proto_element
             return it->packed.len == 0 ? SHOAL_OK
                                        : err_set(d->why, SHOAL_EINVAL, "the list is damaged");
         }
-        const enum shoal_err rc = (f->flags & PROTO_MAP) != 0 ? put_entry(d, f->message, r.bytes)
-                                                              : put_value(d, f, &r);
-        if (rc != SHOAL_OK || json_builder_has_failed(d->b)) {
-            return rc;
+        TRY((f->flags & PROTO_MAP) != 0 ? put_entry(d, f->message, r.bytes) : put_value(d, f, &r));
+        if (json_builder_has_failed(d->b)) {
+            return SHOAL_OK;
         }
     }
     return SHOAL_OK;
@@ -251,15 +240,13 @@ static enum shoal_err put_list(struct proto_decoder *d, const struct proto_view 
     struct proto_elements it = elements_of(v, f);
     const bool is_map = (f->flags & PROTO_MAP) != 0;
     (is_map ? json_build_object : json_build_array)(d->b);
-    enum shoal_err rc = put_elements(d, &it, SIZE_MAX);
-    if (rc == SHOAL_OK && f->partner != 0) {
+    TRY(put_elements(d, &it, SIZE_MAX));
+    if (f->partner != 0) {
         it = elements_of(v, find_field(v->type, f->partner));
-        rc = put_elements(d, &it, SIZE_MAX);
+        TRY(put_elements(d, &it, SIZE_MAX));
     }
-    if (rc == SHOAL_OK) {
-        json_build_end(d->b);
-    }
-    return rc;
+    json_build_end(d->b);
+    return SHOAL_OK;
 }
 
 /* Clients send the floats of a vector in one packed record. Other forms are legal, too. */
@@ -298,16 +285,11 @@ static enum shoal_err put_pair(struct proto_decoder *d, const struct proto_view 
     json_build_object(d->b);
     json_build_key(d->b, slice_from_str(keys[0]));
     const struct protobuf_record r = record_of(v, first);
-    enum shoal_err rc = put_value(d, first, &r);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
+    TRY(put_value(d, first, &r));
     json_build_key(d->b, slice_from_str(keys[1]));
-    rc = put_field(d, v, second);
-    if (rc == SHOAL_OK) {
-        json_build_end(d->b);
-    }
-    return rc;
+    TRY(put_field(d, v, second));
+    json_build_end(d->b);
+    return SHOAL_OK;
 }
 
 /* The floats are a sparse vector if indices stand beside them. */
@@ -325,16 +307,11 @@ static enum shoal_err put_searched(struct proto_decoder *d, const struct proto_v
     const struct proto_field *name = protobuf_field(v->type, "vector_name");
     json_build_object(d->b);
     json_build_key(d->b, slice_from_str("name"));
-    enum shoal_err rc = put_field(d, v, name);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
+    TRY(put_field(d, v, name));
     json_build_key(d->b, slice_from_str("vector"));
-    rc = put_floats(d, v, protobuf_field(v->type, "sparse_indices"), floats);
-    if (rc == SHOAL_OK) {
-        json_build_end(d->b);
-    }
-    return rc;
+    TRY(put_floats(d, v, protobuf_field(v->type, "sparse_indices"), floats));
+    json_build_end(d->b);
+    return SHOAL_OK;
 }
 
 static bool is_member(const struct proto_view *v, const struct proto_field *f)
@@ -358,8 +335,8 @@ static enum shoal_err put_member(struct proto_decoder *d, const struct proto_vie
 {
     if ((f->flags & PROTO_INLINE) != 0) {
         struct proto_view inner;
-        const enum shoal_err rc = view(d, f->message, record_of(v, f).bytes, &inner);
-        return rc == SHOAL_OK ? put_members(d, &inner) : rc;
+        TRY(view(d, f->message, record_of(v, f).bytes, &inner));
+        return put_members(d, &inner);
     }
     const char *dot = strchr(f->key.data, '.');
     if (dot != NULL) {
@@ -367,12 +344,11 @@ static enum shoal_err put_member(struct proto_decoder *d, const struct proto_vie
         json_build_object(d->b);
     }
     json_build_key(d->b, slice_from_str(dot != NULL ? dot + 1 : f->key.data));
-    const enum shoal_err rc = (f->flags & PROTO_SEARCHED) != 0 ? put_searched(d, v, f)
-                                                               : put_field(d, v, f);
-    if (rc == SHOAL_OK && dot != NULL) {
+    TRY((f->flags & PROTO_SEARCHED) != 0 ? put_searched(d, v, f) : put_field(d, v, f));
+    if (dot != NULL) {
         json_build_end(d->b);
     }
-    return rc;
+    return SHOAL_OK;
 }
 
 static enum shoal_err put_members(struct proto_decoder *d, const struct proto_view *v)
@@ -434,10 +410,7 @@ static enum shoal_err put_flat_vector(struct proto_decoder *d, const struct prot
     json_build_array(d->b);
     for (uint64_t i = 0; i < rows; i++) {
         json_build_array(d->b);
-        const enum shoal_err rc = put_elements(d, &it, len / rows);
-        if (rc != SHOAL_OK) {
-            return rc;
-        }
+        TRY(put_elements(d, &it, len / rows));
         json_build_end(d->b);
     }
     json_build_end(d->b);
@@ -503,11 +476,9 @@ static enum shoal_err put_object(struct proto_decoder *d, const struct proto_vie
         json_build_key(d->b, slice_from_str("type"));
         json_build_string(d->b, slice_from_str(v->type->tag));
     }
-    const enum shoal_err rc = put_members(d, v);
-    if (rc == SHOAL_OK) {
-        json_build_end(d->b);
-    }
-    return rc;
+    TRY(put_members(d, v));
+    json_build_end(d->b);
+    return SHOAL_OK;
 }
 
 static enum shoal_err refuse_depth(struct errbuf *why)
@@ -522,10 +493,7 @@ static enum shoal_err put_message(struct proto_decoder *d, const struct proto_me
     if (d->b->depth >= JSON_DEPTH_MAX) {
         return refuse_depth(d->why);
     }
-    const enum shoal_err rc = view(d, type, bytes, &v);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
+    TRY(view(d, type, bytes, &v));
     const struct proto_field *bare = find_bare(&v);
     if (bare != NULL) {
         return put_field(d, &v, bare);
@@ -553,11 +521,8 @@ enum shoal_err grpc_decode_body(const struct proto_message *type, struct slice m
                                 struct json_builder *b, struct json_value *out, struct errbuf *why)
 {
     struct proto_decoder d = { .b = b, .why = why };
-    enum shoal_err rc = put_message(&d, type, message);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    rc = json_builder_finish(b, out);
+    TRY(put_message(&d, type, message));
+    const enum shoal_err rc = json_builder_finish(b, out);
     if (rc == SHOAL_ETOOBIG) {
         return err_set(why, rc, "the message has too many values; send less at a time");
     }

@@ -114,29 +114,23 @@ static enum shoal_err parse_stored(struct slice text, struct json_doc **out)
 static enum shoal_err put_payload(struct buf *out, const struct rest_select *select,
                                   struct slice payload)
 {
-    struct json_doc *doc = NULL;
+    SCOPED(json_free) struct json_doc *doc = NULL;
+    SCOPED(buf_release) struct buf part = buf_make(out->max);
     struct json_writer w;
-    struct buf part;
-    enum shoal_err rc = SHOAL_OK;
     if (select->kind == REST_SELECT_NONE || payload.len == 0) {
         return SHOAL_OK;
     }
-    buf_init(&part, out->max);
     if (select->kind != REST_SELECT_ALL) {
         json_writer_init(&w, &part);
-        rc = rest_select_write(select, payload, &w);
+        TRY(rest_select_write(select, payload, &w));
         payload = buf_slice(&part);
     }
-    rc = rc == SHOAL_OK ? parse_stored(payload, &doc) : rc;
-    if (rc == SHOAL_OK && json_kind(json_root(doc)) != JSON_OBJECT) {
-        rc = SHOAL_ECORRUPT;
+    TRY(parse_stored(payload, &doc));
+    if (json_kind(json_root(doc)) != JSON_OBJECT) {
+        return SHOAL_ECORRUPT;
     }
-    if (rc == SHOAL_OK) {
-        put_members(out, POINT_PAYLOAD, json_root(doc));
-    }
-    json_free(doc);
-    buf_release(&part);
-    return rc;
+    put_members(out, POINT_PAYLOAD, json_root(doc));
+    return SHOAL_OK;
 }
 
 static enum shoal_err put_shard_key(struct buf *out, uint32_t number, const char *key)
@@ -144,10 +138,7 @@ static enum shoal_err put_shard_key(struct buf *out, uint32_t number, const char
     struct json_doc *doc = NULL;
     struct slice text;
     uint64_t bits = 0;
-    const enum shoal_err rc = parse_stored(slice_from_str(key), &doc);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
+    TRY(parse_stored(slice_from_str(key), &doc));
     const size_t begun = protobuf_begin(out, number);
     if (json_string(json_root(doc), &text)) {
         protobuf_put_bytes(out, SHARD_KEY_KEYWORD, text);
@@ -333,11 +324,10 @@ static enum shoal_err put_record(struct rest_call *call, uint32_t number,
 static enum shoal_err put_hits(struct rest_call *call, const struct rest_view *view,
                                const struct query_answer *found)
 {
-    enum shoal_err rc = SHOAL_OK;
-    for (size_t i = 0; rc == SHOAL_OK && i < found->len; i++) {
-        rc = put_hit(call, REPLY_RESULT, view, &found->hits[i]);
+    for (size_t i = 0; i < found->len; i++) {
+        TRY(put_hit(call, REPLY_RESULT, view, &found->hits[i]));
     }
-    return rc;
+    return SHOAL_OK;
 }
 
 static void put_failure(struct rest_call *call, const struct rest_failure *failure)
@@ -366,7 +356,6 @@ static enum shoal_err put_group(struct rest_call *call, const struct rest_view *
                                 const struct rest_view *lookup, const struct query_group *group)
 {
     struct buf *out = call->body;
-    enum shoal_err rc = SHOAL_OK;
     const size_t id = protobuf_begin(out, GROUP_ID);
     if (group->id.kind == SCALAR_TEXT) {
         protobuf_put_bytes(out, GROUP_ID_STRING, group->id.text);
@@ -374,12 +363,11 @@ static enum shoal_err put_group(struct rest_call *call, const struct rest_view *
         put_varint(out, group->id.negative ? GROUP_ID_INTEGER : GROUP_ID_UNSIGNED, group->id.bits);
     }
     protobuf_end(out, id);
-    for (size_t i = 0; rc == SHOAL_OK && i < group->len; i++) {
-        rc = put_hit(call, GROUP_HITS, view, group->hits[i]);
+    for (size_t i = 0; i < group->len; i++) {
+        TRY(put_hit(call, GROUP_HITS, view, group->hits[i]));
     }
-    return rc == SHOAL_OK && group->found != NULL
-               ? put_record(call, GROUP_LOOKUP, lookup, group->found, NULL)
-               : rc;
+    return group->found != NULL ? put_record(call, GROUP_LOOKUP, lookup, group->found, NULL)
+                                : SHOAL_OK;
 }
 
 static enum shoal_err put_groups(struct rest_call *call, const struct rest_view *view,
@@ -399,15 +387,14 @@ static enum shoal_err put_groups(struct rest_call *call, const struct rest_view 
 static enum shoal_err put_page(struct rest_call *call, const struct rest_view *view,
                                const struct points_page *page)
 {
-    enum shoal_err rc = SHOAL_OK;
     if (!view->is_bare && page->list.has_next) {
         put_id(call->body, SCROLL_NEXT, &page->list.next);
     }
-    for (size_t i = 0; rc == SHOAL_OK && i < page->list.len; i++) {
-        rc = put_record(call, view->is_bare ? REPLY_RESULT : SCROLL_RESULT, view,
-                        &page->list.records[i], page->orders != NULL ? &page->orders[i] : NULL);
+    for (size_t i = 0; i < page->list.len; i++) {
+        TRY(put_record(call, view->is_bare ? REPLY_RESULT : SCROLL_RESULT, view,
+                       &page->list.records[i], page->orders != NULL ? &page->orders[i] : NULL));
     }
-    return rc;
+    return SHOAL_OK;
 }
 
 static void put_written(struct rest_call *call, const struct query_written *written)

@@ -149,10 +149,7 @@ enum shoal_err rest_args_parse(const struct http_request *req, unsigned known,
             return err_refuse(why, "query argument %s is given twice", option_names[a]);
         }
         seen |= 1u << a;
-        enum shoal_err rc = take_option(a, req->args[i].value, out, why);
-        if (rc != SHOAL_OK) {
-            return rc;
-        }
+        TRY(take_option(a, req->args[i].value, out, why));
     }
     return SHOAL_OK;
 }

@@ -31,11 +31,8 @@ static enum shoal_err parse_body(struct rest_call *call, struct slice text, stru
     }
     if (call->doc == NULL) {
         struct json_doc *doc = NULL;
-        enum shoal_err rc = json_parse(text, &doc, &call->base.why);
-        rc = rc == SHOAL_OK ? call_defer(&call->base, free_doc, doc) : rc;
-        if (rc != SHOAL_OK) {
-            return rc;
-        }
+        TRY(json_parse(text, &doc, &call->base.why));
+        TRY(call_defer(&call->base, free_doc, doc));
         call->doc = doc;
     }
     *out = json_root(call->doc);
@@ -263,7 +260,6 @@ enum shoal_err rest_run(struct rest_call *call)
     if (route_reads_query(base->operation, base->operation->handler)) {
         return service_run(base, work);
     }
-    const enum shoal_err rc = rest_args_parse(call->req, base->operation->options, &base->options,
-                                              &base->why);
-    return rc == SHOAL_OK ? service_run(base, work) : rc;
+    TRY(rest_args_parse(call->req, base->operation->options, &base->options, &base->why));
+    return service_run(base, work);
 }

@@ -39,10 +39,7 @@ static enum shoal_err upsert(struct call *base)
                                            .vectors = msg->vectors };
     struct query_written written;
     char session[SESSION_TEXT_MAX];
-    const enum shoal_err rc = points_upsert(base, &request, &written);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
+    TRY(points_upsert(base, &request, &written));
     session_print(base->ctx.session, session);
     const struct shard_answer answer = { .written = { .index = written.operation_id,
                                                       .visible = written.visible,

@@ -33,12 +33,10 @@ enum shoal_err rest_take_storage_memory(struct json_reader *r, struct json_value
 enum shoal_err rest_take_unused(struct json_reader *r, struct json_value v, void *slice_out)
 {
     const struct slice *json = slice_out;
-    const enum shoal_err rc = json_keep(r, v, slice_out);
-    if (rc == SHOAL_OK) {
-        warning_set(r->warning, "%s: %.*s has no effect here", r->key->name, (int)json->len,
-                    json->data);
-    }
-    return rc;
+    TRY(json_keep(r, v, slice_out));
+    warning_set(r->warning, "%s: %.*s has no effect here", r->key->name, (int)json->len,
+                json->data);
+    return SHOAL_OK;
 }
 
 /* --- hnsw_config ------------------------------------------------------------------------------ */

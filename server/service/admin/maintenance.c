@@ -43,12 +43,10 @@ static enum shoal_err verify(struct call *call, const void *request, void *reply
 {
     (void)request;
     size_t unmet = 0;
-    enum shoal_err rc = maintain(call, QUERY_VERIFY, reply);
-    if (rc == SHOAL_OK) {
-        rc = replicas_compare(call->gateway, call->part, &call->ctx, &unmet, &call->why);
-    }
-    if (rc != SHOAL_OK || unmet == 0) {
-        return rc;
+    TRY(maintain(call, QUERY_VERIFY, reply));
+    TRY(replicas_compare(call->gateway, call->part, &call->ctx, &unmet, &call->why));
+    if (unmet == 0) {
+        return SHOAL_OK;
     }
     return call_warn(call,
                      "the replicas were not all compared in %zu of %zu shards: verify again "

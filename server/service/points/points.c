@@ -76,15 +76,10 @@ static enum shoal_err place_vectors(struct call *call, const struct points_upser
                                     struct op *op)
 {
     struct vectors *vectors = arena_array(call->arena, request->len, sizeof(*vectors));
-    if (vectors == NULL) {
-        return SHOAL_ENOMEM;
-    }
+    TRY_ALLOC(vectors);
     for (uint32_t i = 0; i < request->spaces.len; i++) {
         uint32_t space = 0;
-        const enum shoal_err rc = find_space(call, request->spaces.list[i].name, &space);
-        if (rc != SHOAL_OK) {
-            return rc;
-        }
+        TRY(find_space(call, request->spaces.list[i].name, &space));
         op->of[space] = (struct op_space){ .kind = request->spaces.list[i].kind,
                                            .dim = request->spaces.list[i].dim };
         for (uint32_t p = 0; p < request->len; p++) {

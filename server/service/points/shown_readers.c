@@ -46,11 +46,10 @@ static enum shoal_err add_to(const struct access_rules *rules, struct arena *are
 enum shoal_err shown_readers_add(const struct collection *c, struct arena *arena,
                                  struct query_records *points)
 {
-    enum shoal_err rc = SHOAL_OK;
-    for (size_t i = 0; c->access_rules != NULL && i < points->len && rc == SHOAL_OK; i++) {
+    for (size_t i = 0; c->access_rules != NULL && i < points->len; i++) {
         if (points->records[i].payload.len > 0) {
-            rc = add_to(c->access_rules, arena, &points->records[i].payload);
+            TRY(add_to(c->access_rules, arena, &points->records[i].payload));
         }
     }
-    return rc;
+    return SHOAL_OK;
 }
