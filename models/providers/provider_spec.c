@@ -188,12 +188,9 @@ static enum shoal_err parse_spec(struct slice spec, struct provider_spec *out, s
     }
     (void)slice_put(text, sizeof(text), 0, spec);
     *out = (struct provider_spec){ .batch_len = BATCH_LEN_DEFAULT };
-    enum shoal_err rc = take_url(strsep(&rest, ","), out, why);
-    while (rc == SHOAL_OK && rest != NULL) {
-        rc = take_setting(strsep(&rest, ","), out, why);
-    }
-    if (rc != SHOAL_OK) {
-        return rc;
+    TRY(take_url(strsep(&rest, ","), out, why));
+    while (rest != NULL) {
+        TRY(take_setting(strsep(&rest, ","), out, why));
     }
     if ((out->login[0] != '\0') + (out->key_env[0] != '\0') + (out->key_file[0] != '\0') > 1) {
         return err_set(why, SHOAL_EINVAL,
@@ -230,10 +227,7 @@ enum shoal_err provider_specs_parse(const char *text, struct provider_spec *out,
             return err_set(why, SHOAL_EINVAL, "more than %d providers", PROVIDER_SPECS_MAX);
         }
         const struct slice spec = slice_make(text, strcspn(text, SPACES));
-        const enum shoal_err rc = parse_spec(spec, &out[*len], why);
-        if (rc != SHOAL_OK) {
-            return err_prefix(why, rc, "provider %zu", *len + 1);
-        }
+        TRY_PREFIX(parse_spec(spec, &out[*len], why), why, "provider %zu", *len + 1);
         for (size_t i = 0; i < *len; i++) {
             if (strcmp(out[i].name, out[*len].name) == 0) {
                 return err_set(

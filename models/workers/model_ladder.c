@@ -109,12 +109,7 @@ enum shoal_err model_ladder_choose(const struct ladder_machine *machine, const c
                                    struct model_advice *out, struct errbuf *why)
 {
     struct machine_speed speed = { 0, 0 };
-    const enum shoal_err rc = climb(machine, NULL) == LADDER_LEN
-                                  ? SHOAL_OK
-                                  : find_speed(machine, true, &speed, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
+    TRY(climb(machine, NULL) == LADDER_LEN ? SHOAL_OK : find_speed(machine, true, &speed, why));
     const size_t at = climb(machine, machine->has_gpu ? NULL : &speed);
     const struct ladder_rung *next = &ladder[at > 0 ? at - 1 : 0];
     char reason[200] = "The GPU is taken to be fast enough, and was not measured.";
