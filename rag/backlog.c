@@ -50,21 +50,15 @@ enum shoal_err backlog_open(struct gateway *g, const struct collection *c,
                             struct slice *ticket, struct errbuf *why)
 {
     struct slice key = { NULL, 0 };
-    enum shoal_err rc = payload_index_ensure(g, c, ctx, BACKLOG_MEMBER, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    rc = backlog_key(g, c->name, ctx->arena, &key, why);
-    if (rc == SHOAL_OK && key.len == 0) {
+    TRY(payload_index_ensure(g, c, ctx, BACKLOG_MEMBER, why));
+    TRY(backlog_key(g, c->name, ctx->arena, &key, why));
+    if (key.len == 0) {
         char drawn[KEY_LEN + 1];
         (void)snprintf(drawn, sizeof(drawn), "%016" PRIx64 "%016" PRIx64, rand_u64(gateway_rand(g)),
                        rand_u64(gateway_rand(g)));
-        rc = gateway_change_collection(g, slice_from_str(c->name), add_key, drawn, ctx->deadline_ns,
-                                       why);
-        rc = rc == SHOAL_OK ? backlog_key(g, c->name, ctx->arena, &key, why) : rc;
-    }
-    if (rc != SHOAL_OK) {
-        return rc;
+        TRY(gateway_change_collection(g, slice_from_str(c->name), add_key, drawn, ctx->deadline_ns,
+                                      why));
+        TRY(backlog_key(g, c->name, ctx->arena, &key, why));
     }
     atomic_store(&backlog_of(g)->is_used, true);
     return key.len > 0 ? ticket_make(key, payer, collection_owner(c), ctx->arena, ticket)
@@ -145,17 +139,13 @@ static enum shoal_err count(struct gateway *g, const struct collection *c,
     const struct filter *pending = NULL;
     struct query_context brief = *ctx;
     brief.deadline_ns = early_deadline(ctx);
-    enum shoal_err rc = backlog_key(g, c->name, ctx->arena, &key, why);
-    if (rc != SHOAL_OK || key.len == 0) {
-        return rc;
+    TRY(backlog_key(g, c->name, ctx->arena, &key, why));
+    if (key.len == 0) {
+        return SHOAL_OK;
     }
-    rc = backlog_filter(ctx->arena, &pending);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    rc = query_count(c, &brief, pending, &out->pending, why);
-    return rc == SHOAL_OK && out->pending > 0 ? query_count(c, &brief, NULL, &out->passages, why)
-                                              : rc;
+    TRY(backlog_filter(ctx->arena, &pending));
+    TRY(query_count(c, &brief, pending, &out->pending, why));
+    return out->pending > 0 ? query_count(c, &brief, NULL, &out->passages, why) : SHOAL_OK;
 }
 
 enum shoal_err backlog_status(struct gateway *g, const struct collection *c,

@@ -74,27 +74,18 @@ static enum shoal_err take_values(struct json_value values, bool is_dry_run, str
     }
     struct slice name;
     struct json_value value;
-    enum shoal_err rc = SHOAL_OK;
-    for (struct json_iter it = json_iter(values);
-         rc == SHOAL_OK && json_next(&it, &name, &value);) {
-        rc = take_value(name, value, is_dry_run, why);
+    for (struct json_iter it = json_iter(values); json_next(&it, &name, &value);) {
+        TRY(take_value(name, value, is_dry_run, why));
     }
-    return rc;
+    return SHOAL_OK;
 }
 
 static enum shoal_err take_text(struct slice text, struct errbuf *why)
 {
-    struct json_doc *doc = NULL;
-    enum shoal_err rc = json_parse(text, &doc, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    rc = take_values(json_root(doc), true, why);
-    if (rc == SHOAL_OK) {
-        rc = take_values(json_root(doc), false, why);
-    }
-    json_free(doc);
-    return rc;
+    SCOPED(json_free) struct json_doc *doc = NULL;
+    TRY(json_parse(text, &doc, why));
+    TRY(take_values(json_root(doc), true, why));
+    return take_values(json_root(doc), false, why);
 }
 
 static bool find_file(const char *dir, char path[DISK_PATH_MAX])

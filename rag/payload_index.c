@@ -40,20 +40,16 @@ static enum shoal_err ensure(struct gateway *g, const struct collection *part,
                              const struct query_context *ctx, const char *field, bool has_hashes,
                              struct errbuf *why)
 {
-    struct collection *c = NULL;
+    SCOPED(collection_unref) struct collection *c = NULL;
     struct query_info info;
-    enum shoal_err rc = gateway_collection(g, slice_from_str(part->name), &c, why);
-    if (rc != SHOAL_OK) {
-        return rc;
+    TRY(gateway_collection(g, slice_from_str(part->name), &c, why));
+    TRY(query_info(c, ctx, &info, why));
+    if (payload_index_find(&info, field) != NULL) {
+        return SHOAL_OK;
     }
-    rc = query_info(c, ctx, &info, why);
-    if (rc == SHOAL_OK && payload_index_find(&info, field) == NULL) {
-        const bool is_text = has_hashes &&
-                             directory_version(gateway_parts(g)->directory) >= CLUSTER_0_5;
-        rc = create(c, ctx, field, is_text ? TEXT_INDEX : KEYWORD_INDEX, why);
-    }
-    collection_unref(c);
-    return rc;
+    const bool is_text = has_hashes &&
+                         directory_version(gateway_parts(g)->directory) >= CLUSTER_0_5;
+    return create(c, ctx, field, is_text ? TEXT_INDEX : KEYWORD_INDEX, why);
 }
 
 enum shoal_err payload_index_ensure(struct gateway *g, const struct collection *part,

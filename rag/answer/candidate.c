@@ -338,10 +338,7 @@ enum shoal_err candidates_trace(const struct candidates *all, struct trace_step 
     }
     for (size_t i = 0; i < all->len; i++) {
         const struct answer_candidate *c = &all->list[i];
-        const enum shoal_err rc = candidate_draft(c, none, arena, draft);
-        if (rc != SHOAL_OK) {
-            return rc;
-        }
+        TRY(candidate_draft(c, none, arena, draft));
         list[i] = (struct trace_candidate){ .text = draft->text,
                                             .document = c->quotes[0].passage->document,
                                             .confidence = c->confidence,

@@ -211,10 +211,9 @@ static enum shoal_err add_quote(const struct candidates *all, const struct passa
     for (size_t i = 0; i < p->parts.len; i++) {
         texts[i] = (struct overlap_text){ { parts_text(&p->parts, i) } };
     }
-    const enum shoal_err rc = overlap_measure(all->question, texts, p->parts.len, all->ctx->arena,
-                                              overlap, NULL);
-    if (rc != SHOAL_OK || p->parts.len == 0) {
-        return rc;
+    TRY(overlap_measure(all->question, texts, p->parts.len, all->ctx->arena, overlap, NULL));
+    if (p->parts.len == 0) {
+        return SHOAL_OK;
     }
     for (size_t i = 0; i < p->parts.len; i++) {
         best = (at != NULL ? texts[i].parts[0].data <= at : overlap[i] > overlap[best]) ? i : best;
@@ -225,13 +224,13 @@ static enum shoal_err add_quote(const struct candidates *all, const struct passa
     q.text = focus_alone(&p->parts, best);
     for (size_t i = 0; i < c->quotes_len; i++) {
         if (slice_equal(c->quotes[i].text, q.text)) {
-            return rc;
+            return SHOAL_OK;
         }
     }
     const bool is_first = c->quotes_len == 0 || c->quotes[c->quotes_len - 1].passage != p;
     q.heading = is_first && q.heading.len == 0 && focus_leans_back(q.text) ? p->title : q.heading;
     c->quotes[c->quotes_len++] = q;
-    return rc;
+    return SHOAL_OK;
 }
 
 /* Has the reader read both passages, and quotes of each what the answer needs. */
@@ -246,21 +245,20 @@ static enum shoal_err read_both(const struct candidates *all, const struct hop_l
     (void)buf_append_slice(&text, from->text);
     (void)buf_append_char(&text, ' ');
     (void)buf_append_slice(&text, to->text);
-    enum shoal_err rc = buf_keep(&text, all->ctx->arena, &both);
-    rc = rc == SHOAL_OK ? model_router_read(all->models, read_question(all), both,
-                                            candidates_wait(all), &c->words, &c->score, why)
-                        : rc;
-    if (rc != SHOAL_OK || c->words.len == 0) {
-        return rc;
+    TRY(buf_keep(&text, all->ctx->arena, &both));
+    TRY(model_router_read(all->models, read_question(all), both, candidates_wait(all), &c->words,
+                          &c->score, why));
+    if (c->words.len == 0) {
+        return SHOAL_OK;
     }
     const size_t at = (size_t)(c->words.data - both.data);
     const bool is_in_first = at <= from->text.len;
-    rc = add_quote(all, from, link->name.data, c);
-    if (rc == SHOAL_OK && is_in_first) {
-        rc = add_quote(all, from, from->text.data + at, c);
+    TRY(add_quote(all, from, link->name.data, c));
+    if (is_in_first) {
+        TRY(add_quote(all, from, from->text.data + at, c));
     }
     const char *in_second = is_in_first ? NULL : to->text.data + (at - from->text.len - 1);
-    return rc == SHOAL_OK ? add_quote(all, to, in_second, c) : rc;
+    return add_quote(all, to, in_second, c);
 }
 
 /* A second passage would distract from words that are found without it. It is wanted all the same

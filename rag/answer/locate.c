@@ -47,17 +47,16 @@ enum shoal_err locate_answer(const struct candidates *all, struct located *list,
 {
     struct slice texts[RERANKER_LOCATE_TEXTS_MAX];
     struct answer_location found[RERANKER_LOCATE_TEXTS_MAX];
-    enum shoal_err rc = SHOAL_OK;
     assert(len <= RERANKER_LOCATE_TEXTS_MAX);
-    for (size_t i = 0; rc == SHOAL_OK && i < len; i++) {
-        rc = put_lines(&list[i], all->ctx->arena, &texts[i]);
+    for (size_t i = 0; i < len; i++) {
+        TRY(put_lines(&list[i], all->ctx->arena, &texts[i]));
     }
     const struct ranking_texts request = { all->question, all->found->is_english, texts, len, 0 };
-    rc = rc == SHOAL_OK ? ranking_locate(all->models, all->ctx, &request, found, why) : rc;
-    for (size_t i = 0; rc == SHOAL_OK && i < len; i++) {
-        rc = take_odds(&found[i], all->ctx->arena, &list[i]);
+    TRY(ranking_locate(all->models, all->ctx, &request, found, why));
+    for (size_t i = 0; i < len; i++) {
+        TRY(take_odds(&found[i], all->ctx->arena, &list[i]));
     }
-    return rc;
+    return SHOAL_OK;
 }
 
 void locate_describe(const struct located *list, size_t len, size_t own, struct slice quote,

@@ -32,11 +32,7 @@ enum shoal_err quote_heading_set(const struct candidates *all, const struct snip
     const bool is_wanted = answer_kind_is_seen(all->kind) && all->kind != ANSWER_KIND_NAME;
     bool has = !is_wanted || q->heading.len > 0;
     for (size_t i = 0; !has && i < sizeof(texts) / sizeof(texts[0]); i++) {
-        const enum shoal_err rc = answer_kind_is_in(all->kind, &all->asked, texts[i],
-                                                    all->ctx->arena, &has);
-        if (rc != SHOAL_OK) {
-            return rc;
-        }
+        TRY(answer_kind_is_in(all->kind, &all->asked, texts[i], all->ctx->arena, &has));
         q->heading = has && i > 0 ? texts[i] : q->heading;
     }
     struct date date;
@@ -45,10 +41,7 @@ enum shoal_err quote_heading_set(const struct candidates *all, const struct snip
         q->heading = q->passage->document;
     }
     bool is_field = false;
-    const enum shoal_err rc = is_asked_field(all, s->heading, &is_field);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
+    TRY(is_asked_field(all, s->heading, &is_field));
     if (q->heading.len == 0 && (is_field || replies_to(s->heading, q->text))) {
         q->heading = s->heading;
     }

@@ -181,11 +181,7 @@ static enum shoal_err add_sentences(struct passage_reading *r, struct read_passa
         texts[i].parts[0] = parts_text(&p->parts, i);
         texts[i].parts[1] = parts_text(&p->parts, p->parts.list[i].above);
     }
-    const enum shoal_err rc = keywords_overlap(r->all->question, texts, len, r->all->ctx->arena,
-                                               worth);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
+    TRY(keywords_overlap(r->all->question, texts, len, r->all->ctx->arena, worth));
     for (size_t i = 0; i < len; i++) {
         const bool says = may_answer(r, p, i);
         const bool opens = r->keeps_to_heading && (i == 0 || worth[i - 1] < 0);
@@ -422,18 +418,16 @@ static enum shoal_err read_and_propose(struct candidates *all, bool keeps_to_hea
                                  .keeps_to_heading = keeps_to_heading,
                                  .has_reader = found->is_english && all->kind != ANSWER_KIND_YES_NO,
                                  .has_reranker = found->is_scored };
-    enum shoal_err rc = SHOAL_OK;
-    for (size_t i = 0; rc == SHOAL_OK && i < found->len && is_worth_reading(&r, &found->list[i]);
-         i++) {
-        rc = read_one(&r, &found->list[i], why);
+    for (size_t i = 0; i < found->len && is_worth_reading(&r, &found->list[i]); i++) {
+        TRY(read_one(&r, &found->list[i], why));
     }
-    rc = rc == SHOAL_OK && r.has_reranker && !found->is_english ? locate(&r, why) : rc;
-    for (size_t i = 0; rc == SHOAL_OK && i < r.passages_len; i++) {
-        rc = add_sentences(&r, &r.passages[i]);
+    TRY(r.has_reranker && !found->is_english ? locate(&r, why) : SHOAL_OK);
+    for (size_t i = 0; i < r.passages_len; i++) {
+        TRY(add_sentences(&r, &r.passages[i]));
     }
-    rc = rc == SHOAL_OK && r.len > 0 ? score_sentences(&r, why) : rc;
+    TRY(r.len > 0 ? score_sentences(&r, why) : SHOAL_OK);
     bool is_done[SENTENCES_MAX] = { false };
-    for (size_t round = 0; rc == SHOAL_OK && round < r.len; round++) {
+    for (size_t round = 0; round < r.len; round++) {
         size_t best = SIZE_MAX;
         for (size_t i = 0; i < r.len; i++) {
             if (!is_done[i] &&
@@ -443,10 +437,10 @@ static enum shoal_err read_and_propose(struct candidates *all, bool keeps_to_hea
         }
         is_done[best] = true;
         if (!is_within_section(&r, best)) {
-            rc = propose(&r, best, why);
+            TRY(propose(&r, best, why));
         }
     }
-    return rc;
+    return SHOAL_OK;
 }
 
 /* Only an open question keeps to the heading that it asks for. A fact is looked for in other

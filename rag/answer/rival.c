@@ -95,11 +95,8 @@ static enum shoal_err find_rival(const struct candidates *all, const struct answ
     for (size_t i = 0; i < all->len && is_fact; i++) {
         const struct answer_candidate *c = &all->list[i];
         bool is = false;
-        enum shoal_err rc = answers_too(all, best, c, &is);
-        rc = rc == SHOAL_OK && is ? disagree(all, best, c, &is) : rc;
-        if (rc != SHOAL_OK) {
-            return rc;
-        }
+        TRY(answers_too(all, best, c, &is));
+        TRY(is ? disagree(all, best, c, &is) : SHOAL_OK);
         *out = is && (*out == NULL || c->confidence > (*out)->confidence) ? c : *out;
     }
     return SHOAL_OK;

@@ -443,12 +443,11 @@ enum shoal_err section_complete(const struct answer_search *s, struct answer_dra
     }
     const struct passage *hit = &d->passages->list[d->sentences[0].citation];
     const enum quote_need need = need_of(s->text, hit, d->sentences[0].quote);
-    struct neighbours n;
-    const enum shoal_err rc = need == NEEDS_NOTHING ? SHOAL_OK
-                                                    : neighbours_find(s, hit, false, &n, why);
-    if (rc != SHOAL_OK || need == NEEDS_NOTHING) {
-        return rc;
+    if (need == NEEDS_NOTHING) {
+        return SHOAL_OK;
     }
+    struct neighbours n;
+    TRY(neighbours_find(s, hit, false, &n, why));
     const struct part_range quoted = neighbours_locate(&n, hit, d->sentences[0].quote);
     if (quoted.first >= quoted.end) {
         return SHOAL_OK;

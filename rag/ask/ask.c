@@ -357,13 +357,11 @@ static enum shoal_err note_unread(struct answer_run *a)
             : NULL,
         a->request->has_own_instructions && is_quoted ? ASK_UNINSTRUCTED_TEXT : NULL,
     };
-    enum shoal_err rc = SHOAL_OK;
-    for (size_t i = 0; i < sizeof(texts) / sizeof(*texts) && rc == SHOAL_OK; i++) {
-        rc = texts[i] == NULL ? SHOAL_OK : note(a, texts[i]);
+    for (size_t i = 0; i < sizeof(texts) / sizeof(*texts); i++) {
+        TRY(texts[i] == NULL ? SHOAL_OK : note(a, texts[i]));
     }
-    return rc == SHOAL_OK && is_unsure
-               ? note_error(a, "The language model could not look further", &a->tool_trouble)
-               : rc;
+    return is_unsure ? note_error(a, "The language model could not look further", &a->tool_trouble)
+                     : SHOAL_OK;
 }
 
 static enum shoal_err note_backlog(struct answer_run *a)
@@ -386,54 +384,45 @@ static enum shoal_err add_notes(struct answer_run *a)
     uint64_t total = 0;
     char text[ERRBUF_TEXT_MAX + 64];
     const bool has_note = a->draft.note.len > 0 && !a->out->abstained && !a->out->is_generated;
-    enum shoal_err rc = has_note ? note(a, a->draft.note.data) : SHOAL_OK;
-    rc = rc == SHOAL_OK && a->out->is_generated ? note_written(a) : rc;
-    if (rc == SHOAL_OK && a->check_note.len > 0) {
-        rc = note(a, a->check_note.data);
+    TRY(has_note ? note(a, a->draft.note.data) : SHOAL_OK);
+    TRY(a->out->is_generated ? note_written(a) : SHOAL_OK);
+    if (a->check_note.len > 0) {
+        TRY(note(a, a->check_note.data));
     }
-    if (rc == SHOAL_OK && a->has_left_out && !a->out->is_generated && !a->out->abstained) {
-        rc = note(a, "(This is quoted. The language model's reply was withheld, since the check "
-                     "could not confirm it.)");
+    if (a->has_left_out && !a->out->is_generated && !a->out->abstained) {
+        TRY(note(a, "(This is quoted. The language model's reply was withheld, since the check "
+                    "could not confirm it.)"));
     }
     /* The note on the backlog then has the cause, and the other models fail for the same one. */
     const bool lacks_embedder = passages_are_by_words(&a->out->passages);
-    if (rc == SHOAL_OK && a->out->passages.rerank_problem.len > 0 && !lacks_embedder) {
+    if (a->out->passages.rerank_problem.len > 0 && !lacks_embedder) {
         (void)snprintf(text, sizeof(text), "(%s)", a->out->passages.rerank_problem.data);
-        rc = note_cause(a, "(The passages were not reranked.)", text);
+        TRY(note_cause(a, "(The passages were not reranked.)", text));
     }
-    if (rc == SHOAL_OK && a->out->passages.truncated) {
-        rc = note(a, "(The question is too long for the embedder, which has read its beginning.)");
+    if (a->out->passages.truncated) {
+        TRY(note(a, "(The question is too long for the embedder, which has read its beginning.)"));
     }
-    if (rc == SHOAL_OK && a->out->confidence < calibration.fitted.verified_min && !lacks_embedder) {
-        rc = note_download(a);
+    if (a->out->confidence < calibration.fitted.verified_min && !lacks_embedder) {
+        TRY(note_download(a));
     }
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    rc = note_trouble(a);
-    rc = rc == SHOAL_OK ? note_unread(a) : rc;
-    rc = rc == SHOAL_OK ? note_backlog(a) : rc;
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
+    TRY(note_trouble(a));
+    TRY(note_unread(a));
+    TRY(note_backlog(a));
     if (coverage->answered < coverage->asked) {
         snprintf(text, sizeof(text),
                  "(Only %u of %u parts of the collection could be searched; the answer may lie in "
                  "another.)",
                  coverage->answered, coverage->asked);
-        rc = note(a, text);
-        if (rc != SHOAL_OK) {
-            return rc;
-        }
+        TRY(note(a, text));
     }
     if (documents_progress(a->ingests, a->collection, answer__now_ns(a), &done, &total) &&
         done < total) { /* The counts are of one round, so only their difference is of interest. */
         snprintf(text, sizeof(text),
                  "(Documents are still being stored: %" PRIu64 " more file%s not searched yet.)",
                  total - done, total - done == 1 ? " is" : "s are");
-        rc = note(a, text);
+        TRY(note(a, text));
     }
-    return rc;
+    return SHOAL_OK;
 }
 
 /* --- the whole ------------------------------------------------------------------------------ */
@@ -567,19 +556,16 @@ static enum shoal_err show_passages(struct answer_run *a)
 static enum shoal_err answer_question(struct answer_run *a, bool *begun, struct errbuf *why)
 {
     a->has_writer = answer__choose_writer(a);
-    enum shoal_err rc = answer__draft_each(a, why);
-    rc = rc == SHOAL_OK ? decide_on_writing(a, why) : rc;
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
+    TRY(answer__draft_each(a, why));
+    TRY(decide_on_writing(a, why));
     *begun = true;
-    rc = show_passages(a);
-    rc = rc == SHOAL_OK ? say_answer(a, why) : rc;
-    rc = rc == SHOAL_OK ? doubt_unconfirmed(a) : rc;
-    rc = rc == SHOAL_OK ? doubt_units(a) : rc;
-    rc = rc == SHOAL_OK ? add_notes(a) : rc;
-    rc = rc == SHOAL_OK ? note_doubts(a) : rc;
-    return rc == SHOAL_OK ? finish(a) : rc;
+    TRY(show_passages(a));
+    TRY(say_answer(a, why));
+    TRY(doubt_unconfirmed(a));
+    TRY(doubt_units(a));
+    TRY(add_notes(a));
+    TRY(note_doubts(a));
+    return finish(a);
 }
 
 enum shoal_err ask_run(struct gateway *g, struct document_progress *ingests,

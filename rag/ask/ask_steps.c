@@ -10,12 +10,9 @@ static enum shoal_err understand(struct step_state *s, const struct chat_message
 {
     struct answer_run *a = s->run;
     struct slice asking;
-    enum shoal_err rc = understand_follow_up(a, history, history_len, &s->whole, why);
-    if (rc == SHOAL_OK && s->whole.topic.len > 0) {
-        rc = step__join(s->whole.topic, s->whole.answer, a->ctx->arena, &s->topic);
-    }
-    if (rc != SHOAL_OK) {
-        return rc;
+    TRY(understand_follow_up(a, history, history_len, &s->whole, why));
+    if (s->whole.topic.len > 0) {
+        TRY(step__join(s->whole.topic, s->whole.answer, a->ctx->arena, &s->topic));
     }
     a->question = s->whole.question;
     (void)answer__trace(a, ANSWER_STEP_UNDERSTAND, "\"%.*s\" wants %s", STEP_TEXT(a->question),
@@ -29,13 +26,12 @@ static enum shoal_err check_news(const struct step_state *s)
 {
     struct answer_run *a = s->run;
     bool has = false;
-    const enum shoal_err rc = understand_has_news(a->question, s->whole.topic, s->found,
-                                                  a->ctx->arena, &has);
-    if (rc == SHOAL_OK && !has && a->draft.step != ANSWER_STEP_COMPUTE) {
+    TRY(understand_has_news(a->question, s->whole.topic, s->found, a->ctx->arena, &has));
+    if (!has && a->draft.step != ANSWER_STEP_COMPUTE) {
         a->draft.confidence = 0;
         (void)answer__trace(a, ANSWER_STEP_UNDERSTAND, "no passage has the new words");
     }
-    return rc;
+    return SHOAL_OK;
 }
 
 static enum shoal_err run_steps(struct step_state *s, struct errbuf *why)

@@ -218,16 +218,13 @@ static enum shoal_err drop_broken(struct judge *c)
 enum shoal_err judge_end(struct judge *c, bool is_cut)
 {
     const size_t len = c->written.len;
-    enum shoal_err rc = is_cut ? drop_broken(c) : SHOAL_OK;
-    if (rc == SHOAL_OK && c->is_waiting) {
+    TRY(is_cut ? drop_broken(c) : SHOAL_OK);
+    if (c->is_waiting) {
         const struct verify_request request = request_for(c, unjudged(c));
         c->is_waiting = false;
-        rc = marking_look_ahead(&request);
+        TRY(marking_look_ahead(&request));
     }
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    rc = judge_written(c, true);
+    const enum shoal_err rc = judge_written(c, true);
     c->judged = c->written.len = len;
     (void)buf_append_str(&c->written, len > 0 ? "\n\n" : ""); /* It parts two messages. */
     return rc;

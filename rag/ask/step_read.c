@@ -50,9 +50,7 @@ enum shoal_err step__read(const struct step_state *s, struct errbuf *why)
 {
     const struct answer_run *a = s->run;
     struct candidates *all = arena_array(a->ctx->arena, 1, sizeof(*all));
-    if (all == NULL) {
-        return SHOAL_ENOMEM;
-    }
+    TRY_ALLOC(all);
     all->gateway = a->gateway;
     all->models = a->models;
     all->collection = a->collection;
@@ -62,14 +60,12 @@ enum shoal_err step__read(const struct step_state *s, struct errbuf *why)
     all->kind = answer_kind_of(a->question, &all->asking);
     all->found = s->found;
     all->follows_up = s->topic.len > 0;
-    enum shoal_err rc = words_of(a->question, a->ctx->arena, &all->asked);
-    rc = rc == SHOAL_OK ? propose(s, all, why) : rc;
-    if (rc != SHOAL_OK || all->len == 0) {
-        return rc;
+    TRY(words_of(a->question, a->ctx->arena, &all->asked));
+    TRY(propose(s, all, why));
+    if (all->len == 0) {
+        return SHOAL_OK;
     }
-    rc = rival_draft(all, s->offer);
-    if (rc == SHOAL_OK) {
-        step__offer(s);
-    }
-    return rc;
+    TRY(rival_draft(all, s->offer));
+    step__offer(s);
+    return SHOAL_OK;
 }

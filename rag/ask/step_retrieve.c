@@ -19,10 +19,8 @@ static enum shoal_err search(struct step_state *s, struct passages_query *q, str
 {
     const struct answer_run *a = s->run;
     q->text = a->question;
-    const enum shoal_err rc = s->topic.len == 0
-                                  ? SHOAL_OK
-                                  : step__join(s->topic, a->question, a->ctx->arena, &q->words);
-    return rc == SHOAL_OK ? passages_find(a->gateway, a->collection, a->ctx, q, s->found, why) : rc;
+    TRY(s->topic.len == 0 ? SHOAL_OK : step__join(s->topic, a->question, a->ctx->arena, &q->words));
+    return passages_find(a->gateway, a->collection, a->ctx, q, s->found, why);
 }
 
 enum shoal_err step__retrieve(struct step_state *s, struct errbuf *why)
@@ -40,21 +38,17 @@ enum shoal_err step__retrieve(struct step_state *s, struct errbuf *why)
         .names_subject = wants_section,
     };
     struct slice mended = a->question;
-    enum shoal_err rc = search(s, &q, why);
-    rc = rc == SHOAL_OK ? spelling_mend(a->gateway, a->collection, a->ctx, &q,
-                                        question_matter(q.text), s->found, &mended, why)
-                        : rc;
-    if (rc == SHOAL_OK && !slice_equal(mended, a->question)) {
+    TRY(search(s, &q, why));
+    TRY(spelling_mend(a->gateway, a->collection, a->ctx, &q, question_matter(q.text), s->found,
+                      &mended, why));
+    if (!slice_equal(mended, a->question)) {
         a->question = mended;
         (void)answer__trace(a, ANSWER_STEP_UNDERSTAND, "spelled as \"%.*s\"", STEP_TEXT(mended));
-        rc = search(s, &q, why);
+        TRY(search(s, &q, why));
     }
-    if (rc == SHOAL_OK) {
-        const struct slice first = s->found->len > 0 ? s->found->list[0].document
-                                                     : SLICE_LIT("none");
-        (void)answer__trace(a, ANSWER_STEP_RETRIEVE, "%zu passages, %s; the first is of %.*s",
-                            s->found->len, s->found->is_reranked ? "reranked" : "not reranked",
-                            STEP_TEXT(first));
-    }
-    return rc;
+    const struct slice first = s->found->len > 0 ? s->found->list[0].document : SLICE_LIT("none");
+    (void)answer__trace(a, ANSWER_STEP_RETRIEVE, "%zu passages, %s; the first is of %.*s",
+                        s->found->len, s->found->is_reranked ? "reranked" : "not reranked",
+                        STEP_TEXT(first));
+    return SHOAL_OK;
 }

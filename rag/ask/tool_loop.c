@@ -165,13 +165,12 @@ static enum shoal_err find_hits(const struct answer_run *a, size_t wanted, struc
         return SHOAL_OK;
     }
     struct passages *more = arena_array(a->ctx->arena, 1, sizeof(*more));
-    const enum shoal_err rc = more == NULL
-                                  ? SHOAL_ENOMEM
-                                  : passages_find(a->gateway, a->collection, a->ctx, &q, more, why);
-    for (size_t i = 0; rc == SHOAL_OK && i < more->len && hits->len < wanted; i++) {
+    TRY_ALLOC(more);
+    TRY(passages_find(a->gateway, a->collection, a->ctx, &q, more, why));
+    for (size_t i = 0; i < more->len && hits->len < wanted; i++) {
         (void)passages_bring_forward(hits, hits->len, &more->list[i]);
     }
-    return rc;
+    return SHOAL_OK;
 }
 
 /* A rule may have read all rows or all files, which the passages do not show. */
@@ -276,10 +275,7 @@ enum shoal_err tool_loop_begin(struct tool_loop *l, struct errbuf *why)
     l->chat->messages = l->messages;
     l->chat->max_tokens = l->answer_tokens;
     l->chat->tenant = r->cache_key;
-    enum shoal_err rc = append_instructions(l);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
+    TRY(append_instructions(l));
     const uint64_t allowed = max_u64(PORTION_MIN, allowed_tokens(l, 4));
     append_history(l, min_u64(min_u64(l->portion, allowed), free_tokens(l) / 3));
     const uint64_t room = minus(free_tokens(l), prompt_count_tokens(r->question));
@@ -293,7 +289,8 @@ enum shoal_err tool_loop_begin(struct tool_loop *l, struct errbuf *why)
     buf_init(&text, GENERATOR_PROMPT_BYTES_MAX);
     sources_init(&l->sources, a, why);
     l->sources.context.out = &text;
-    rc = append_question(l, min_u64(allowed, l->chat->tools.len > 0 ? room * 2 / 3 : room));
+    const enum shoal_err rc = append_question(
+        l, min_u64(allowed, l->chat->tools.len > 0 ? room * 2 / 3 : room));
     l->sources.context.out = NULL;
     buf_release(&text);
     return rc;

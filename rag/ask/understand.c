@@ -22,16 +22,15 @@ static enum shoal_err measure_likeness(void *arg, const struct slice *list, size
     };
     const float baseline = fingerprint_baseline(texts.collection->fingerprint);
     struct embed_result got;
-    const enum shoal_err rc = embed_queries(call->run->models, call->run->ctx, &texts, &got,
-                                            call->why);
-    for (size_t i = 0; rc == SHOAL_OK && i < len; i++) {
+    TRY(embed_queries(call->run->models, call->run->ctx, &texts, &got, call->why));
+    for (size_t i = 0; i < len; i++) {
         cosines[i] = 0;
         for (size_t k = 0; k < got.dim; k++) {
             cosines[i] += got.vectors[k] * got.vectors[i * got.dim + k];
         }
         cosines[i] = fingerprint_rescale(cosines[i], baseline);
     }
-    return rc;
+    return SHOAL_OK;
 }
 
 enum shoal_err understand_follow_up(const struct answer_run *a, const struct chat_message *history,

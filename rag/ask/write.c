@@ -86,16 +86,12 @@ static enum shoal_err begin(struct model_writing *w, uint64_t context, bool lack
     a->unread = 0;
     a->draft.passages = w->found;
     struct tool_loop *loop = arena_alloc(a->ctx->arena, sizeof(*loop));
-    if (loop == NULL) {
-        return SHOAL_ENOMEM;
-    }
+    TRY_ALLOC(loop);
     *loop = (struct tool_loop){ a, &w->chat, context, .lacks_tools = lacks_tools };
-    const enum shoal_err rc = tool_loop_begin(loop, w->why);
-    if (rc == SHOAL_OK) {
-        w->loop = loop;
-        a->draft.passages = &loop->sources.context.passages;
-    }
-    return rc;
+    TRY(tool_loop_begin(loop, w->why));
+    w->loop = loop;
+    a->draft.passages = &loop->sources.context.passages;
+    return SHOAL_OK;
 }
 
 /* Each model of an alias gets a request of its own size and kind. */

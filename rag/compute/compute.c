@@ -39,11 +39,8 @@ static enum shoal_err cite_rows(struct table_search *s, const struct table_candi
     for (size_t i = 0; i < len && marks_len < MARKS_MAX; i++) {
         struct slice line;
         struct passage p;
-        enum shoal_err rc = quote_rows(s, &c->table, &rows[i], 1, &line);
-        rc = rc != SHOAL_OK ? rc : table_choice_passage(s, c, rows[i].row, &p);
-        if (rc != SHOAL_OK) {
-            return rc;
-        }
+        TRY(quote_rows(s, &c->table, &rows[i], 1, &line));
+        TRY(table_choice_passage(s, c, rows[i].row, &p));
         const char *in_chunk = memmem(p.text.data, p.text.len, line.data, line.len);
         const size_t mark = compute__cite(
             s->found, out, &p, in_chunk == NULL ? p.text : slice_make(in_chunk, line.len));

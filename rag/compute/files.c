@@ -179,10 +179,7 @@ static enum shoal_err grep_files(const struct compute_request *r, struct mention
         q->limit = MATCHED_MAX;
         q->bytes_max = GREP_BYTES_MAX;
         q->filter = r->filter;
-        const enum shoal_err rc = grep_documents(r->collection, r->ctx, q, &page, why);
-        if (rc != SHOAL_OK) {
-            return rc;
-        }
+        TRY(grep_documents(r->collection, r->ctx, q, &page, why));
         size_t kept = 0;
         for (size_t i = 0; n == 0 && i < page.len; i++) {
             f->list[kept++] = cite_line(&page.lines[i], q->pattern);
@@ -296,11 +293,7 @@ static enum shoal_err put_choice(const struct compute_request *r, const struct q
                                  term_set rank, const struct passage *chosen,
                                  struct file_choice *out)
 {
-    const enum shoal_err rc = documents_only(chosen->document, r->filter, r->ctx->arena,
-                                             &out->filter);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
+    TRY(documents_only(chosen->document, r->filter, r->ctx->arena, &out->filter));
     struct buf text;
     buf_init(&text, r->question.len);
     (void)buf_append(&text, r->question.data, q->tokens[terms_first(rank)].begin);
@@ -330,17 +323,15 @@ enum shoal_err files_choose(const struct compute_request *r, struct file_choice 
     if (!terms_read(r->question, &q) || !file_phrase_read(&q, &phrase)) {
         return SHOAL_OK;
     }
-    enum shoal_err rc = documents_beginnings(r->filter, r->ctx->arena, &filter);
-    rc = rc != SHOAL_OK ? rc : query_count(r->collection, r->ctx, filter, &count, why);
-    if (rc != SHOAL_OK || count < 2 || count > COMPARED_MAX) {
-        return rc;
+    TRY(documents_beginnings(r->filter, r->ctx->arena, &filter));
+    TRY(query_count(r->collection, r->ctx, filter, &count, why));
+    if (count < 2 || count > COMPARED_MAX) {
+        return SHOAL_OK;
     }
     struct found_files f = { .max = (size_t)count };
     struct file_rank *ranks = arena_array(r->ctx->arena, f.max, sizeof(*ranks));
-    rc = ranks == NULL ? SHOAL_ENOMEM : find_files(r, filter, &f, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
+    TRY_ALLOC(ranks);
+    TRY(find_files(r, filter, &f, why));
     for (size_t i = 0; i < f.len; i++) {
         ranks[i] = file_phrase_rank(&q, &phrase, f.list[i].document, f.list[i].title, f.dates[i]);
     }

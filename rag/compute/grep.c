@@ -234,27 +234,22 @@ static enum shoal_err search_documents(struct grep *g, const struct filter *firs
 {
     struct query_context ctx = *g->ctx;
     struct query_records page = { .has_next = true, .next = g->at.document };
-    struct arena heads;
-    struct arena scratch;
-    enum shoal_err rc = SHOAL_OK;
-    arena_init(&heads, SCRATCH_BYTES_MAX);
-    arena_init(&scratch, SCRATCH_BYTES_MAX);
+    SCOPED(arena_release) struct arena heads = arena_make(SCRATCH_BYTES_MAX);
+    SCOPED(arena_release) struct arena scratch = arena_make(SCRATCH_BYTES_MAX);
     ctx.arena = &heads;
-    while (rc == SHOAL_OK && page.has_next && !g->is_paused) {
+    while (page.has_next && !g->is_paused) {
         const struct point_id offset = page.next;
         const struct shard_scroll q = { .offset = &offset,
                                         .limit = PAGE_DOCUMENTS,
                                         .filter = first_chunks,
                                         .what = { .with_payload = true } };
         arena_reset(&heads);
-        rc = query_scroll(g->collection, &ctx, &q, &page, g->why);
-        for (size_t i = 0; rc == SHOAL_OK && i < page.len && !g->is_paused; i++) {
-            rc = search_document(g, &page.records[i], &scratch);
+        TRY(query_scroll(g->collection, &ctx, &q, &page, g->why));
+        for (size_t i = 0; i < page.len && !g->is_paused; i++) {
+            TRY(search_document(g, &page.records[i], &scratch));
         }
     }
-    arena_release(&heads);
-    arena_release(&scratch);
-    return rc;
+    return SHOAL_OK;
 }
 
 enum shoal_err grep_documents(const struct collection *c, const struct query_context *ctx,

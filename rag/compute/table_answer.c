@@ -507,10 +507,7 @@ static enum shoal_err try_readings(struct table_solver *s, struct table_answer *
                           : 0;
         }
         in.takes_stated = (i % 2 == 0) == s->table->is_report;
-        const enum shoal_err rc = try_reading(s, &in);
-        if (rc != SHOAL_OK) {
-            return rc;
-        }
+        TRY(try_reading(s, &in));
     }
     choose(s, out);
     out->is_linked = labels != 0;

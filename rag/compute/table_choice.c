@@ -44,10 +44,7 @@ static enum shoal_err read_context(const struct table_search *s, struct table_ca
             (void)buf_printf(&text, "\n%s", s->terms.tokens[i].text);
         }
     }
-    const enum shoal_err rc = buf_keep(&text, s->arena, &out->place);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
+    TRY(buf_keep(&text, s->arena, &out->place));
     buf_init(&text, s->arena->max);
     (void)buf_append_slice(&text, c->loaded != NULL ? c->loaded->prose : SLICE_LIT(""));
     for (size_t i = 0; i < s->found->len; i++) {
@@ -75,11 +72,8 @@ static enum shoal_err add_candidate(struct table_search *s, const struct table_c
     c->table.columns = memcpy(columns, c->table.columns,
                               columns_bytes); /* The cache's are shared. */
     table_infer_types(&c->table);
-    enum shoal_err rc = read_context(s, c, &context);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    rc = table_answer_find(&c->table, &s->terms, &context, &c->answer, s->why);
+    TRY(read_context(s, c, &context));
+    const enum shoal_err rc = table_answer_find(&c->table, &s->terms, &context, &c->answer, s->why);
     c->confidence = c->answer.confidence *
                     (c->is_first ? 1 : calibration_tables.choice.other_document_factor);
     return rc;

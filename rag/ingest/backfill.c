@@ -81,28 +81,23 @@ static enum shoal_err add_tickets(struct backfill_round *r, const char *name,
         return SHOAL_ENOMEM;
     }
     struct query_facets tickets = { .len = 0 };
-    struct collection *c = NULL;
+    SCOPED(collection_unref) struct collection *c = NULL;
     struct query_info info;
-    enum shoal_err rc = gateway_collection_if_awake(r->gateway, slice_from_str(name), &c, why);
-    if (rc != SHOAL_OK) {
-        return rc;
+    TRY(gateway_collection_if_awake(r->gateway, slice_from_str(name), &c, why));
+    TRY(query_info(c, &ctx, &info, why));
+    const struct shard_field *index = payload_index_find(&info, BACKLOG_MEMBER);
+    if (index == NULL) {
+        TRY(payload_index_ensure(r->gateway, c, &ctx, BACKLOG_MEMBER, why)); /* It was deleted. */
+    } else if (index->points > 0 || settles) {
+        TRY(query_facet(c, &ctx, &facet, &tickets, why));
     }
-    rc = query_info(c, &ctx, &info, why);
-    const struct shard_field *index = rc == SHOAL_OK ? payload_index_find(&info, BACKLOG_MEMBER)
-                                                     : NULL;
-    if (rc == SHOAL_OK && index == NULL) {
-        rc = payload_index_ensure(r->gateway, c, &ctx, BACKLOG_MEMBER, why); /* It was deleted. */
-    } else if (index != NULL && (index->points > 0 || settles)) {
-        rc = query_facet(c, &ctx, &facet, &tickets, why);
-    }
-    collection_unref(c);
-    for (size_t i = 0; rc == SHOAL_OK && i < tickets.len; i++) {
+    for (size_t i = 0; i < tickets.len; i++) {
         const struct scalar *ticket = &tickets.hits[i].value;
         if (ticket->kind == SCALAR_TEXT && ticket->text.len > 0) {
-            rc = add_pass(r, name, ticket->text, facet.filter, settles);
+            TRY(add_pass(r, name, ticket->text, facet.filter, settles));
         }
     }
-    return rc;
+    return SHOAL_OK;
 }
 
 static enum shoal_err add_collection(struct backfill_round *r, const struct catalog_collection *c,

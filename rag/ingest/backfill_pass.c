@@ -139,10 +139,9 @@ static enum shoal_err write_elsewhere(struct backfill_pass *p, struct backfill_b
     const struct shard_scroll scroll = { .limit = COPIES_MAX, .what.spaces = 1U << f->batch.space };
     struct query_records found = { .len = 0 };
     err_clear(why);
-    const enum shoal_err rc = c == NULL ? SHOAL_OK
-                                        : documents_find_digests(c, &p->ctx, &f->digests[at], 1,
-                                                                 scroll, &found, why);
-    for (size_t i = 0; rc == SHOAL_OK && i < found.len; i++) {
+    TRY(c == NULL ? SHOAL_OK
+                  : documents_find_digests(c, &p->ctx, &f->digests[at], 1, scroll, &found, why));
+    for (size_t i = 0; i < found.len; i++) {
         const struct shard_record *r = &found.records[i];
         if ((r->vectors == NULL || r->vectors->of[f->batch.space] == NULL) &&
             documents_has_chunk(c, r->payload, &f->documents[at], 0)) {
@@ -150,7 +149,7 @@ static enum shoal_err write_elsewhere(struct backfill_pass *p, struct backfill_b
             return write_range(p, f, at, at + 1, why);
         }
     }
-    return rc;
+    return SHOAL_OK;
 }
 
 /* Halves a range in which a point has changed. */
@@ -237,7 +236,6 @@ static enum shoal_err fill_page(struct backfill_pass *p, const struct collection
     struct collection standby;
     struct point_id ids[PAGE_LEN];
     const size_t len = page.len;
-    enum shoal_err rc = SHOAL_OK;
     for (size_t i = 0; i < len; i++) {
         ids[i] = page.records[i].id;
     }
@@ -245,11 +243,11 @@ static enum shoal_err fill_page(struct backfill_pass *p, const struct collection
         struct query_context unpaid = p->ctx;
         unpaid.budget = NULL;
         unpaid.used = NULL;
-        rc = fill(p, c, &standby, &unpaid, &page, why);
-        rc = rc == SHOAL_OK ? query_fetch(c, &p->ctx, ids, len, what, &page, why) : rc;
+        TRY(fill(p, c, &standby, &unpaid, &page, why));
+        TRY(query_fetch(c, &p->ctx, ids, len, what, &page, why));
     }
-    rc = rc == SHOAL_OK ? fill(p, c, c, &p->ctx, &page, why) : rc;
-    return rc == SHOAL_OK && p->settles ? settle(p, c, ids, len, why) : rc;
+    TRY(fill(p, c, c, &p->ctx, &page, why));
+    return p->settles ? settle(p, c, ids, len, why) : SHOAL_OK;
 }
 
 /* A standby leaves the points of the backlog to their tickets. */
@@ -282,21 +280,15 @@ static enum shoal_err step(struct backfill_pass *p, const struct collection *c, 
     if (p->is_done) {
         return SHOAL_OK;
     }
-    enum shoal_err rc = passages_space(c, &spaces[0], why);
+    TRY(passages_space(c, &spaces[0], why));
     scroll.what.spaces = 1U << spaces[0] | (has_standby ? 1U << spaces[1] : 0);
-    rc = rc == SHOAL_OK ? make_filter(p, &scroll.filter) : rc;
-    if (rc == SHOAL_OK && c->wants_key) {
+    TRY(make_filter(p, &scroll.filter));
+    if (c->wants_key) {
         const struct slice key = collection_group_key(c, p->group);
         const struct collection_keys keys = { .list = &key, .len = 1 };
-        rc = collection_choose(c, &keys, p->ctx.arena, &c, why);
+        TRY(collection_choose(c, &keys, p->ctx.arena, &c, why));
     }
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    rc = query_scroll(c, &p->ctx, &scroll, &page, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
+    TRY(query_scroll(c, &p->ctx, &scroll, &page, why));
     p->has_offset = page.has_next;
     p->offset = page.next;
     p->group += !page.has_next;
@@ -312,20 +304,13 @@ static enum shoal_err redeem_ticket(struct backfill_pass *p, struct collection *
     struct slice owner = { NULL, 0 };
     struct collection *part = NULL;
     struct limiter *limiter = gateway_limiter(p->gateway);
-    enum shoal_err rc = backlog_key(p->gateway, p->collection, p->ctx.arena, &key, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    struct catalog_map *m = gateway_map(p->gateway);
-    rc = key.len == 0 ? SHOAL_ENOTFOUND
-                      : ticket_read(key, p->ticket, m, p->ctx.arena, payer, &owner, why);
-    catalog_map_unref(m);
-    if (rc == SHOAL_OK && owner.len > 0) {
-        rc = collection_confine(*c, owner, &part, why);
-        *c = rc == SHOAL_OK ? part : *c;
-    }
-    if (rc != SHOAL_OK) {
-        return rc;
+    TRY(backlog_key(p->gateway, p->collection, p->ctx.arena, &key, why));
+    SCOPED(catalog_map_unref) struct catalog_map *m = gateway_map(p->gateway);
+    TRY(key.len == 0 ? SHOAL_ENOTFOUND
+                     : ticket_read(key, p->ticket, m, p->ctx.arena, payer, &owner, why));
+    if (owner.len > 0) {
+        TRY(collection_confine(*c, owner, &part, why));
+        *c = part;
     }
     if (limiter != NULL && limiter_has_rules(limiter, &payer->who)) {
         budget_init(budget, limiter, &payer->who, p->ctx.clock);

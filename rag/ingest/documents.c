@@ -48,12 +48,9 @@ static enum shoal_err hold_put(const struct documents_batch *b)
 
 static enum shoal_err store(struct documents_batch *b, struct errbuf *why)
 {
-    enum shoal_err rc = documents_find_stored(b, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    rc = documents_embed(b, why);
-    return rc == SHOAL_OK ? documents_store(b, why) : rc;
+    TRY(documents_find_stored(b, why));
+    TRY(documents_embed(b, why));
+    return documents_store(b, why);
 }
 
 /* Owners who share a collection hear of their own documents alone. */
@@ -134,10 +131,7 @@ static enum shoal_err put(struct gateway *g, struct document_progress *progress,
                           const uint8_t op_id[OP_ID_LEN], struct documents_stored *out)
 {
     struct documents_batch b = batch_for(g, r, request, op_id);
-    enum shoal_err rc = passages_space(b.collection, &b.space, r.why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
+    TRY(passages_space(b.collection, &b.space, r.why));
     b.dim = b.collection->schema.spaces[b.space].dim;
     b.skips_errors = request->skip_errors;
     b.sources[0] = documents_reuse_source(g, b.collection, b.ctx);
@@ -147,25 +141,16 @@ static enum shoal_err put(struct gateway *g, struct document_progress *progress,
     struct documents_request titled = *request;
     titled.converters = rag_parts(g)->converters;
     titled.titles_by_heading = rag_parts(g)->titles_by_heading;
-    rc = documents_prepare(&titled, rag_parts(g)->parsers, b.collection, b.sources, b.ctx, &b.in,
-                           r.why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    rc = collection_check_key(b.collection, r.why); /* at once, not after minutes of embedding */
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    rc = hold_put(&b);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
+    TRY(documents_prepare(&titled, rag_parts(g)->parsers, b.collection, b.sources, b.ctx, &b.in,
+                          r.why));
+    TRY(collection_check_key(b.collection, r.why)); /* at once, not after minutes of embedding */
+    TRY(hold_put(&b));
     /* Earlier gateways would miss the passages of a backlog, so all is embedded now. */
     if (request->defers && directory_version(gateway_parts(g)->directory) >= CLUSTER_0_4) {
-        rc = backlog_open(g, b.collection, b.ctx, request->caller, &b.ticket, r.why);
+        TRY(backlog_open(g, b.collection, b.ctx, request->caller, &b.ticket, r.why));
     }
-    rc = rc == SHOAL_OK ? store_with_progress(&b, progress, request, r.why) : rc;
-    return rc == SHOAL_OK ? list_outcomes(&b, out) : rc;
+    TRY(store_with_progress(&b, progress, request, r.why));
+    return list_outcomes(&b, out);
 }
 
 enum shoal_err documents_put(struct gateway *g, struct document_progress *progress,
@@ -229,17 +214,11 @@ static enum shoal_err index_heads(struct gateway *g, struct slice name,
     const struct slice definition = SLICE_LIT(
         "{\"field_name\":\"chunk\",\"field_schema\":{\"type\":\"integer\",\"lookup\":true,"
         "\"range\":false}}");
-    struct collection *c = NULL;
+    SCOPED(collection_unref) struct collection *c = NULL;
     struct query_written written;
     const struct op op = { .kind = OP_CREATE_INDEX, .payloads = &definition };
-    enum shoal_err rc = gateway_collection(g, name, &c, why);
-    if (rc != SHOAL_OK) {
-        goto done;
-    }
-    rc = query_write(c, ctx, &op, SHARD_VISIBLE, &written, why);
-done:
-    collection_unref(c);
-    return rc;
+    TRY(gateway_collection(g, name, &c, why));
+    return query_write(c, ctx, &op, SHARD_VISIBLE, &written, why);
 }
 
 enum shoal_err documents_create(struct gateway *g, struct slice name,
@@ -247,14 +226,8 @@ enum shoal_err documents_create(struct gateway *g, struct slice name,
                                 const struct query_context *ctx, struct errbuf *why)
 {
     struct errbuf trouble = { 0 };
-    enum shoal_err rc = gateway_create_collection(g, name, settings, ctx->deadline_ns, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    rc = index_heads(g, name, ctx, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
+    TRY(gateway_create_collection(g, name, settings, ctx->deadline_ns, why));
+    TRY(index_heads(g, name, ctx, why));
     const enum shoal_err added = word_index_add(g, name, ctx, &trouble);
     if (added != SHOAL_OK) { /* the first question adds them */
         log_info("no word index", LOG_ERR(added, &trouble));

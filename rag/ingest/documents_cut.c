@@ -98,9 +98,8 @@ static enum shoal_err add_text(struct document_in *d, const struct parser_job *p
     d->text_len += parsed->text_len;
     d->heading = d->heading.len == 0 ? parsed->heading : d->heading;
     d->file_title = d->file_title.len == 0 ? parsed->title : d->file_title;
-    const enum shoal_err rc = documents_merge(parsed->metadata, d->file_metadata, arena,
-                                              &d->file_metadata);
-    return rc == SHOAL_OK ? append(d, chunks, parsed->chunks_len, arena) : rc;
+    TRY(documents_merge(parsed->metadata, d->file_metadata, arena, &d->file_metadata));
+    return append(d, chunks, parsed->chunks_len, arena);
 }
 
 /* --- files ---------------------------------------------------------------------------------- */
@@ -135,17 +134,12 @@ static enum shoal_err on_part(void *arg, const struct extract_part *part, struct
 {
     const struct file_cutting *f = arg;
     struct parser_job job = { .source = part->text, .chunking = f->document->chunking };
-    enum shoal_err rc = document_format_parse(slice_from_str(part->type), &job.format, why);
-    if (rc != SHOAL_OK) {
-        return rc;
+    TRY(document_format_parse(slice_from_str(part->type), &job.format, why));
+    TRY(parse(f->cutter, &job, 1, why));
+    if (part->is_last) {
+        TRY(documents_keep_reading(f->document, part, f->cutter->ctx->arena));
     }
-    rc = parse(f->cutter, &job, 1, why);
-    if (rc == SHOAL_OK && part->is_last) {
-        rc = documents_keep_reading(f->document, part, f->cutter->ctx->arena);
-    }
-    return rc == SHOAL_OK
-               ? add_text(f->document, &job, part->number, part->line, f->cutter->ctx->arena, why)
-               : rc;
+    return add_text(f->document, &job, part->number, part->line, f->cutter->ctx->arena, why);
 }
 
 static enum shoal_err cut_file(const struct documents_cutter *cutter, struct document_in *d,
@@ -157,17 +151,15 @@ static enum shoal_err cut_file(const struct documents_cutter *cutter, struct doc
     const struct converter_job job = { cutter->converters, d->converter, cutter->collection, ctx,
                                        d->data };
     int fd = -1;
-    enum shoal_err rc = extract_open_bytes(d->data, &fd, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
+    TRY(extract_open_bytes(d->data, &fd, why));
     char *name = arena_strndup(arena, d->name.data, d->name.len);
     char *type = d->type.len == 0 ? NULL : arena_strndup(arena, d->type.data, d->type.len);
     char *ocr = d->ocr.len == 0 ? NULL : arena_strndup(arena, d->ocr.data, d->ocr.len);
     const struct extract_source source = { .fd = fd, .name = name, .type = type, .ocr = ocr };
-    rc = name == NULL || (d->type.len > 0 && type == NULL) || (d->ocr.len > 0 && ocr == NULL)
-             ? SHOAL_ENOMEM
-             : converter_extract(&job, &source, on_part, &c, why);
+    const enum shoal_err rc = name == NULL || (d->type.len > 0 && type == NULL) ||
+                                      (d->ocr.len > 0 && ocr == NULL)
+                                  ? SHOAL_ENOMEM
+                                  : converter_extract(&job, &source, on_part, &c, why);
     (void)close(fd);
     return rc;
 }
@@ -271,26 +263,23 @@ enum shoal_err documents_cut(const struct documents_cutter *c, struct document_i
                              struct errbuf *why)
 {
     struct arena *arena = c->ctx->arena;
-    enum shoal_err rc = copy_or_cut(c, d, why);
+    TRY(copy_or_cut(c, d, why));
     d->title = d->title.len == 0 && d->file_title.data != NULL ? d->file_title : d->title;
     if (d->title.len == 0 && d->part == 0 && is_from_file(d) && !c->titles_by_heading) {
         d->title = document_file(d->name.len > 0 ? d->name : d->id);
     } else if (d->title.len == 0 && d->part == 0 && d->heading.len > 0) {
         d->title = d->heading;
     }
-    rc = rc == SHOAL_OK ? documents_metadata_join(d, arena) : rc;
+    TRY(documents_metadata_join(d, arena));
     struct documents_head stored = { .is_there = false };
-    if (rc == SHOAL_OK && d->chunks_len == 0 && d->keeps_metadata && d->part == 0) {
-        rc = documents_head_fetch(c->collection, c->ctx, &d->id, 1, &stored, why);
+    if (d->chunks_len == 0 && d->keeps_metadata && d->part == 0) {
+        TRY(documents_head_fetch(c->collection, c->ctx, &d->id, 1, &stored, why));
     }
-    if (rc == SHOAL_OK && d->chunks_len == 0 && !d->is_original_only &&
+    if (d->chunks_len == 0 && !d->is_original_only &&
         d->original.len + stored.metadata.given_fields.len > 0) {
         /* These need a head. A chunk without text gets no vector, and is no passage. */
         const struct text_chunk empty = { .heading = SLICE_LIT(""), .text = SLICE_LIT("") };
-        rc = append(d, &empty, 1, arena);
-    }
-    if (rc != SHOAL_OK) {
-        return rc;
+        TRY(append(d, &empty, 1, arena));
     }
     d->points = arena_array(arena, d->chunks_len, sizeof(*d->points));
     if (d->points == NULL ||

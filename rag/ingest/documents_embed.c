@@ -28,10 +28,7 @@ static enum shoal_err take_former(struct documents_batch *b, struct document_in 
 {
     const struct shard_fetch what = { .with_payload = true, .spaces = 1u << b->space };
     struct query_records found;
-    enum shoal_err rc = query_fetch(b->collection, b->ctx, ids, d->chunks_len, &what, &found, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
+    TRY(query_fetch(b->collection, b->ctx, ids, d->chunks_len, &what, &found, why));
     for (size_t k = 0, f = 0; k < d->chunks_len && f < found.len; k++) {
         const struct shard_record *r = &found.records[f];
         if (point_id_compare(&ids[k], &r->id) == 0) {
@@ -347,13 +344,9 @@ static enum shoal_err embed_changed(struct documents_batch *b, struct errbuf *wh
 {
     struct served_model model = { .dim = 0 };
     b->embedder = slice_from_str(b->collection->embedder);
-    enum shoal_err rc = b->ticket.len > 0 && b->embedder.len > 0 ? SHOAL_OK
-                                                                 : find_embedder(b, &model, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    rc = find_vectors(b, why);
-    return rc == SHOAL_OK ? reuse_or_embed(b, &model, why) : rc;
+    TRY(b->ticket.len > 0 && b->embedder.len > 0 ? SHOAL_OK : find_embedder(b, &model, why));
+    TRY(find_vectors(b, why));
+    return reuse_or_embed(b, &model, why);
 }
 
 /* Embeds a copy of the batch for the standby's view of the collection. The operator has asked for

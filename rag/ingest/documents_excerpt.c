@@ -111,10 +111,7 @@ enum shoal_err documents_excerpt(const struct open_document *d, size_t first, si
     }
     for (size_t at = first; at < end; at += FETCH_POINTS_MAX) {
         const size_t len = end - at < FETCH_POINTS_MAX ? end - at : FETCH_POINTS_MAX;
-        const enum shoal_err rc = add_chunks(d, d->chunks + at, len, out, why);
-        if (rc != SHOAL_OK) {
-            return rc;
-        }
+        TRY(add_chunks(d, d->chunks + at, len, out, why));
     }
     out->has_holes = out->len < end - first;
     const enum shoal_err rc = fragments_join(out->fragments, out->len, arena, &out->document);

@@ -34,17 +34,14 @@ static enum shoal_err put(struct file_upload *u, const struct document_in *d,
 {
     struct documents_stored stored;
     const struct documents_request request = { .list = d, .len = 1 };
-    enum shoal_err rc = documents_put(u->gateway, NULL, r, &request, u->op_id, &stored);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
+    TRY(documents_put(u->gateway, NULL, r, &request, u->op_id, &stored));
     struct arena *lasting = u->request.ctx->arena;
     u->part += stored.chunks > 0;
     u->out->chunks += stored.chunks;
     u->out->tail_rows += stored.list[0].tail_rows;
     u->out->truncated += stored.list[0].truncated;
-    rc = keep_text(stored.list[0].warnings, lasting, &u->out->warnings);
-    return rc == SHOAL_OK ? keep_text(stored.list[0].file, lasting, &u->out->file) : rc;
+    TRY(keep_text(stored.list[0].warnings, lasting, &u->out->warnings));
+    return keep_text(stored.list[0].file, lasting, &u->out->file);
 }
 
 static enum shoal_err put_part(struct file_upload *u, const struct extract_part *part,
@@ -93,12 +90,9 @@ enum shoal_err documents_refuse_file(enum shoal_err rc, struct errbuf *why)
 static enum shoal_err check_request(struct strict_request r, struct slice id)
 {
     uint32_t space = 0;
-    enum shoal_err rc = passages_space(r.collection, &space, r.why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    rc = collection_check_key(r.collection, r.why);
-    return rc == SHOAL_OK ? document_check_lengths(&(struct document_in){ .id = id }, r.why) : rc;
+    TRY(passages_space(r.collection, &space, r.why));
+    TRY(collection_check_key(r.collection, r.why));
+    return document_check_lengths(&(struct document_in){ .id = id }, r.why);
 }
 
 enum shoal_err documents_put_file(struct gateway *g, struct strict_request r, struct slice id,
@@ -109,10 +103,7 @@ enum shoal_err documents_put_file(struct gateway *g, struct strict_request r, st
         .gateway = g, .request = r, .op_id = op_id, .id = id, .bytes = bytes, .out = out
     };
     *out = (struct document_outcome){ .id = id };
-    enum shoal_err rc = check_request(r, id);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
+    TRY(check_request(r, id));
     (void)snprintf(u.hash, sizeof(u.hash), "%016" PRIx64, hash64(bytes.data, bytes.len));
     const struct converters *all = rag_parts(g)->converters;
     const struct converter_job job = { all, converters_find(all, id, id), r.collection, r.ctx,
@@ -123,21 +114,16 @@ enum shoal_err documents_put_file(struct gateway *g, struct strict_request r, st
                                       .size = bytes.len,
                                       .converter = job.converter,
                                       .reuses_ocr = true };
-    rc = put(&u, &copy, r);
+    enum shoal_err rc = put(&u, &copy, r);
     if (rc != SHOAL_ENOTFOUND) {
         return rc;
     }
     err_clear(r.why);
     const char *path = arena_strndup(r.ctx->arena, id.data, id.len);
-    if (path == NULL) {
-        return SHOAL_ENOMEM;
-    }
+    TRY_ALLOC(path);
     const char *slash = strrchr(path, '/');
     struct extract_source source = { .name = slash == NULL ? path : slash + 1 };
-    rc = extract_open_bytes(bytes, &source.fd, r.why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
+    TRY(extract_open_bytes(bytes, &source.fd, r.why));
     rc = converter_extract(&job, &source, on_part, &u, r.why);
     (void)close(source.fd);
     return u.is_unstorable ? rc : documents_refuse_file(rc, r.why);

@@ -175,11 +175,7 @@ static enum shoal_err fetch_heads(struct strict_request r, struct slice id, uint
     if (keys[1].data == NULL) {
         return SHOAL_ENOMEM;
     }
-    enum shoal_err rc = documents_head_fetch(r.collection, r.ctx, keys, part == 0 ? 1 : 2, heads,
-                                             r.why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
+    TRY(documents_head_fetch(r.collection, r.ctx, keys, part == 0 ? 1 : 2, heads, r.why));
     heads[1] = part == 0 ? heads[0] : heads[1];
     if (!heads[0].is_there) {
         return err_set(r.why, SHOAL_ENOTFOUND, "no document `%.*s` is stored",

@@ -46,27 +46,20 @@ static enum shoal_err attach_file(struct documents_writer *w, void *arg, struct 
 {
     struct document_in *d = arg;
     struct documents_head head;
-    enum shoal_err rc = documents_read_heads(w, &d->id, 1, &head, why);
-    if (rc != SHOAL_OK || !slice_equal(head.hash, d->hash)) {
-        return rc; /* Another request has replaced or deleted the document. */
+    TRY(documents_read_heads(w, &d->id, 1, &head, why));
+    if (!slice_equal(head.hash, d->hash)) {
+        return SHOAL_OK; /* Another request has replaced or deleted the document. */
     }
     char *member = arena_alloc(w->batch->ctx->arena, MEMBER_BYTES_MAX);
-    if (member == NULL) {
-        return SHOAL_ENOMEM;
-    }
+    TRY_ALLOC(member);
     (void)snprintf(member, MEMBER_BYTES_MAX, "{\"size\":%zu,\"type\":\"application/%s\"}",
                    d->file.len, documents_is_pdf(d->id, d->file) ? "pdf" : "octet-stream");
     char change[MEMBER_BYTES_MAX + sizeof("{\"file\":}")];
     (void)snprintf(change, sizeof(change), "{\"file\":%s}", member);
-    rc = documents_attach(w, &head, d->file, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    rc = documents_set_members(w, &head, slice_from_str(change), why);
-    if (rc == SHOAL_OK) {
-        d->kept_file = slice_from_str(member);
-    }
-    return rc;
+    TRY(documents_attach(w, &head, d->file, why));
+    TRY(documents_set_members(w, &head, slice_from_str(change), why));
+    d->kept_file = slice_from_str(member);
+    return SHOAL_OK;
 }
 
 enum shoal_err documents_keep_original(const struct documents_batch *b, const struct collection *c,
@@ -100,16 +93,10 @@ enum shoal_err documents_get_original(struct strict_request r, struct slice id, 
     const int id_len = (int)(id.len < DOCUMENT_ID_MAX ? id.len : DOCUMENT_ID_MAX);
     struct documents_head head;
     struct query_records found = { .len = 0 };
-    enum shoal_err rc = strict_hold_read(r, &(struct strict_read){ .by_id = true, .cost = 1 });
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    rc = documents_head_fetch(r.collection, r.ctx, &id, 1, &head, r.why);
-    if (rc == SHOAL_OK && head.has_file) {
-        rc = query_fetch(r.collection, r.ctx, &head.id, 1, &what, &found, r.why);
-    }
-    if (rc != SHOAL_OK) {
-        return rc;
+    TRY(strict_hold_read(r, &(struct strict_read){ .by_id = true, .cost = 1 }));
+    TRY(documents_head_fetch(r.collection, r.ctx, &id, 1, &head, r.why));
+    if (head.has_file) {
+        TRY(query_fetch(r.collection, r.ctx, &head.id, 1, &what, &found, r.why));
     }
     if (!head.is_there) {
         return err_set(r.why, SHOAL_ENOTFOUND, "no document `%.*s` is stored", id_len, id.data);

@@ -95,19 +95,17 @@ static enum shoal_err look_at_part(const struct documents_batch *b, const struct
     }
     keys[len - 1] = d->key;
     ctx.latest = true;
-    enum shoal_err rc = documents_head_fetch_at(c, b->place, &ctx, keys, len, heads, why);
-    if (rc == SHOAL_OK && d->part > 0) {
-        rc = follow(d, &heads[before], ctx.arena, why);
-        rc = rc == SHOAL_OK ? check_order(d, &heads[0], why) : rc;
-    }
-    if (rc != SHOAL_OK) {
-        return rc;
+    TRY(documents_head_fetch_at(c, b->place, &ctx, keys, len, heads, why));
+    if (d->part > 0) {
+        TRY(follow(d, &heads[before], ctx.arena, why));
+        TRY(check_order(d, &heads[0], why));
     }
     hash_part(b, d);
     *out = (struct part_heads){ .document = heads[0],
                                 .own = heads[len - 1],
                                 .readers = documents_next_readers(d, &heads[0]) };
-    rc = documents_metadata_next(d, &heads[0].metadata, ctx.arena, &out->metadata);
+    const enum shoal_err rc = documents_metadata_next(d, &heads[0].metadata, ctx.arena,
+                                                      &out->metadata);
     d->is_stored = d->chunks_len > 0 && has_part(out, d);
     return rc;
 }
@@ -117,10 +115,8 @@ enum shoal_err documents_find_stored(struct documents_batch *b, struct errbuf *w
     struct part_heads heads;
     for (size_t i = 0; i < b->in.len; i++) {
         struct document_in *d = &b->in.list[i];
-        const enum shoal_err rc = d->is_part ? look_at_part(b, b->collection, d, &heads, why)
-                                             : SHOAL_OK;
-        if (rc != SHOAL_OK) {
-            return rc;
+        if (d->is_part) {
+            TRY(look_at_part(b, b->collection, d, &heads, why));
         }
         d->lacks_vectors = d->is_stored;
     }
@@ -152,19 +148,15 @@ static enum shoal_err claim_part(struct documents_writer *w, struct document_in 
                                  struct part_heads *heads, struct errbuf *why)
 {
     const struct documents_head *own = &heads->own;
-    enum shoal_err rc = SHOAL_OK;
     if (d->is_stored) {
-        rc = documents_set_members(w, own, SLICE_LIT("{}"), why);
+        TRY(documents_set_members(w, own, SLICE_LIT("{}"), why));
     } else if (!own->is_there || point_id_compare(&own->id, &d->points[0]) != 0) {
-        rc = documents_reserve(w, d->points[0],
-                               collection_readers_of(w->collection, d->id, heads->readers), why);
+        TRY(documents_reserve(w, d->points[0],
+                              collection_readers_of(w->collection, d->id, heads->readers), why));
     } else {
         return SHOAL_OK; /* it is written anew, under a guard */
     }
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    rc = documents_read_heads(w, &d->key, 1, &heads->own, why);
+    const enum shoal_err rc = documents_read_heads(w, &d->key, 1, &heads->own, why);
     const bool is_kept = own->is_there && has_part(heads, d) == d->is_stored;
     return rc == SHOAL_OK && !is_kept ? SHOAL_EEXISTS : rc;
 }
@@ -177,10 +169,8 @@ static enum shoal_err announce_part(struct documents_writer *w, const struct doc
     struct slice json;
     struct buf text;
     struct json_writer members;
-    enum shoal_err rc = document->has_file ? documents_attach(w, document, SLICE_LIT(""), why)
-                                           : SHOAL_OK;
-    if (rc != SHOAL_OK) {
-        return rc;
+    if (document->has_file) {
+        TRY(documents_attach(w, document, SLICE_LIT(""), why));
     }
     buf_init(&text, DOCUMENTS_PAYLOAD_MAX);
     json_writer_init(&members, &text);
@@ -198,8 +188,8 @@ static enum shoal_err announce_part(struct documents_writer *w, const struct doc
         documents_mark_tables(&members, d, document->payload);
     }
     json_end_object(&members);
-    rc = buf_keep(&text, &w->scratch, &json);
-    return rc == SHOAL_OK ? documents_set_members(w, document, json, why) : rc;
+    TRY(buf_keep(&text, &w->scratch, &json));
+    return documents_set_members(w, document, json, why);
 }
 
 /* Nothing names a blank head whose part could not be announced. */
@@ -221,16 +211,13 @@ static enum shoal_err begin_part(struct documents_writer *w, void *arg, struct e
     struct document_in *d = p->d;
     struct part_heads heads;
     struct document_unit unit;
-    enum shoal_err rc = look_again(w, d, &heads, why);
-    if (rc == SHOAL_OK && d->part > 0 && d->chunks_len > 0) {
-        rc = claim_part(w, d, &heads, why);
+    TRY(look_again(w, d, &heads, why));
+    if (d->part > 0 && d->chunks_len > 0) {
+        TRY(claim_part(w, d, &heads, why));
     }
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    if (d->part > 0 || d->is_stored) {
-        rc = announce_part(w, d, &heads.document, why);
-    }
+    const enum shoal_err rc = d->part > 0 || d->is_stored
+                                  ? announce_part(w, d, &heads.document, why)
+                                  : SHOAL_OK;
     if (rc == SHOAL_EEXISTS && d->part > 0) {
         return give_up_part(w, &heads.own, why);
     }
@@ -238,10 +225,10 @@ static enum shoal_err begin_part(struct documents_writer *w, void *arg, struct e
     if (rc != SHOAL_OK || d->is_stored || d->chunks_len == 0) {
         return rc;
     }
-    rc = documents_plan(w, d, &heads.own, &unit);
+    TRY(documents_plan(w, d, &heads.own, &unit));
     unit.readers = heads.readers;
     unit.metadata = heads.metadata;
-    return rc == SHOAL_OK ? documents_begin(w, &unit, 1, &p->is_done, why) : rc;
+    return documents_begin(w, &unit, 1, &p->is_done, why);
 }
 
 static enum shoal_err finish_part(struct documents_writer *w, void *arg, struct errbuf *why)
@@ -249,16 +236,15 @@ static enum shoal_err finish_part(struct documents_writer *w, void *arg, struct 
     const struct document_in *d = arg;
     struct documents_head head;
     struct document_unit unit;
-    enum shoal_err rc = documents_read_heads(w, &d->key, 1, &head, why);
-    if (rc != SHOAL_OK || !documents_is_unfinished(w, &head)) {
-        return rc;
+    TRY(documents_read_heads(w, &d->key, 1, &head, why));
+    if (!documents_is_unfinished(w, &head)) {
+        return SHOAL_OK;
     }
-    rc = d->is_last ? documents_delete_parts(w, d->id, &head, 1, head.parts, why) : SHOAL_OK;
-    if (rc != SHOAL_OK) {
-        return rc;
+    if (d->is_last) {
+        TRY(documents_delete_parts(w, d->id, &head, 1, head.parts, why));
     }
-    rc = documents_plan(w, d, &head, &unit);
-    return rc == SHOAL_OK ? documents_finish(w, &unit, 1, why) : rc;
+    TRY(documents_plan(w, d, &head, &unit));
+    return documents_finish(w, &unit, 1, why);
 }
 
 /* Deletes the old part of the same number if the new one has no text, and with the last part all
@@ -271,14 +257,11 @@ static enum shoal_err close_part(struct documents_writer *w, void *arg, struct e
     struct slice json;
     struct buf text;
     struct json_writer members;
-    enum shoal_err rc = documents_read_heads(w, &d->id, 1, &head, why);
-    rc = rc == SHOAL_OK ? check_order(d, &head, why) : rc;
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    rc = documents_delete_parts(w, d->id, &head, parts, d->is_last ? head.parts : parts + 1, why);
-    if (rc != SHOAL_OK || !d->is_last) {
-        return rc;
+    TRY(documents_read_heads(w, &d->id, 1, &head, why));
+    TRY(check_order(d, &head, why));
+    TRY(documents_delete_parts(w, d->id, &head, parts, d->is_last ? head.parts : parts + 1, why));
+    if (!d->is_last) {
+        return SHOAL_OK;
     }
     buf_init(&text, DOCUMENTS_PAYLOAD_MAX);
     json_writer_init(&members, &text);
@@ -287,8 +270,8 @@ static enum shoal_err close_part(struct documents_writer *w, void *arg, struct e
     json_member_u64(&members, "chunks", d->first_chunk + d->chunks_len);
     json_member_u64(&members, "parts", parts);
     json_end_object(&members);
-    rc = buf_keep(&text, &w->scratch, &json);
-    return rc == SHOAL_OK ? documents_set_members(w, &head, json, why) : rc;
+    TRY(buf_keep(&text, &w->scratch, &json));
+    return documents_set_members(w, &head, json, why);
 }
 
 enum shoal_err documents_store_part(struct documents_writer *w, struct document_in *d,

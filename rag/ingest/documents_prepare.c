@@ -73,10 +73,7 @@ static enum shoal_err complete(struct document_in *d, struct arena *arena, struc
         return err_set(why, SHOAL_EINVAL, "file: it comes with a text, or with the last part");
     }
     d->file = d->data.data != NULL && !d->drops_original ? d->data : d->file;
-    const enum shoal_err rc = document_check_lengths(d, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
+    TRY(document_check_lengths(d, why));
     if (d->is_part && d->is_last && d->hash.len == 0) {
         return err_set(why, SHOAL_EINVAL, "hash: the last part must have that of the whole file");
     }
@@ -84,9 +81,7 @@ static enum shoal_err complete(struct document_in *d, struct arena *arena, struc
     d->is_last = d->is_last || !d->is_part;
     d->size = d->size > 0 ? d->size : d->text.len + d->data.len;
     d->key = documents_key(d->id, d->part, arena);
-    if (d->key.data == NULL) {
-        return SHOAL_ENOMEM;
-    }
+    TRY_ALLOC(d->key.data);
     d->has_hash = d->hash.len > 0;
     d->file_hash = d->hash;
     return d->has_hash && d->data.data == NULL ? SHOAL_OK : hash_text(d, arena);
@@ -123,10 +118,7 @@ static enum shoal_err cut_next(const struct documents_cutter *cutter, struct has
     if (twin != NULL) {
         return err_set(why, SHOAL_EINVAL, "has the id of documents[%zu]", twin->place);
     }
-    const enum shoal_err rc = documents_cut(cutter, d, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
+    TRY(documents_cut(cutter, d, why));
     if (out->chunks_len + d->chunks_len > OP_POINTS_MAX) {
         return err_set(why, SHOAL_ETOOBIG, "over %d chunks in one request", OP_POINTS_MAX);
     }

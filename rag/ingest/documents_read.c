@@ -66,10 +66,7 @@ static enum shoal_err fetch(struct window *w, size_t first, size_t end, struct a
     struct excerpt e;
     ctx.arena = arena;
     d.ctx = &ctx;
-    const enum shoal_err rc = documents_excerpt(&d, first, end, &e, s->why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
+    TRY(documents_excerpt(&d, first, end, &e, s->why));
     if (ctx.stats != NULL) {
         atomic_fetch_add(&ctx.stats->work, BYTE_STEPS * e.document.text.len);
     }
@@ -133,12 +130,10 @@ static enum shoal_err list(struct stored_window *s, const struct reading_query *
                            struct document_reading *out)
 {
     struct window *w = &s->window;
-    enum shoal_err rc = window_move(w, w->chunks_len, w->chunks_len, &w->scratch);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
+    TRY(window_move(w, w->chunks_len, w->chunks_len, &w->scratch));
     out->range.end = window_offset(w, w->document.text.len);
-    rc = contents_list(w, s->rest.begin, q->limit, s->document.ctx->arena, &out->outline);
+    const enum shoal_err rc = contents_list(w, s->rest.begin, q->limit, s->document.ctx->arena,
+                                            &out->outline);
     s->rest.begin = out->outline.next > 0 ? out->outline.next : s->rest.end;
     return rc;
 }
@@ -252,13 +247,10 @@ static enum shoal_err run(struct strict_request r, const struct reading_query *q
     struct stored_window s = { .window.fetch = fetch, .why = r.why, .rest.end = UINT64_MAX };
     s.document = (struct open_document){ r.collection, r.ctx, q->filter, q->document,
                                          .tenant = q->tenant };
-    enum shoal_err rc = open_window(&s, r, q);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
+    TRY(open_window(&s, r, q));
     *out = (struct document_reading){ .document = q->document, .title = s.document.title };
     arena_init(&s.window.scratch, SCRATCH_BYTES_MAX);
-    rc = is_outline ? list(&s, q, out) : read_page(&s, q, out);
+    const enum shoal_err rc = is_outline ? list(&s, q, out) : read_page(&s, q, out);
     arena_release(&s.window.scratch);
     out->is_partial = s.has_holes || !s.document.is_whole;
     if (rc != SHOAL_OK || s.rest.begin >= s.rest.end) {

@@ -157,10 +157,7 @@ static enum shoal_err share_vector(const struct collection *c, const struct shar
                                    const float *vector, struct wanted_chunk *list, size_t len)
 {
     struct json_doc *doc = NULL;
-    const enum shoal_err rc = json_parse(r->payload, &doc, NULL);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
+    TRY(json_parse(r->payload, &doc, NULL));
     const struct json_value payload = json_root(doc);
     const struct wanted_chunk key = { .digest = documents_read_digest(payload) };
     const struct wanted_chunk *w = bsearch(&key, list, len, sizeof(key), compare_wanted);
@@ -210,13 +207,11 @@ static enum shoal_err take_vectors(const struct documents_batch *b, const struct
         for (size_t i = 0; i < *len; i++) {
             digests[i] = list[i].digest;
         }
-        enum shoal_err rc = documents_find_digests(from, b->ctx, digests, *len, scroll, &page, why);
-        for (size_t i = 0; rc == SHOAL_OK && i < page.len; i++) {
+        TRY(documents_find_digests(from, b->ctx, digests, *len, scroll, &page, why));
+        for (size_t i = 0; i < page.len; i++) {
             const struct shard_record *r = &page.records[i];
-            rc = r->vectors == NULL ? rc : share_vector(from, r, r->vectors->of[space], list, *len);
-        }
-        if (rc != SHOAL_OK) {
-            return rc;
+            TRY(r->vectors == NULL ? SHOAL_OK
+                                   : share_vector(from, r, r->vectors->of[space], list, *len));
         }
         drop_found(list, len);
         offset = page.next;

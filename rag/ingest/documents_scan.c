@@ -148,12 +148,9 @@ enum shoal_err documents_scan_copy(const struct collection *c, const struct quer
 {
     const uint64_t digest = documents_scan_digest(c, d->file_hash);
     struct query_records heads = { .len = 0 };
-    enum shoal_err rc = documents_find_digests(
-        c, ctx, &digest, 1, (struct shard_scroll){ .limit = COPIES_MAX }, &heads, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    rc = SHOAL_ENOTFOUND;
+    TRY(documents_find_digests(c, ctx, &digest, 1, (struct shard_scroll){ .limit = COPIES_MAX },
+                               &heads, why));
+    enum shoal_err rc = SHOAL_ENOTFOUND;
     for (size_t i = 0; i < heads.len && rc == SHOAL_ENOTFOUND; i++) {
         struct document_in copy = *d;
         rc = copy_document(c, ctx, &heads.records[i], &copy, why);

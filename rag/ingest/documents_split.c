@@ -23,11 +23,8 @@ static enum shoal_err halve(struct documents_batch *b, struct chunk_part *c)
 {
     struct text_chunk halves[2];
     struct chunk_part *second = arena_array(b->ctx->arena, 1, sizeof(*second));
-    const enum shoal_err rc = second == NULL ? SHOAL_ENOMEM
-                                             : chunk_halve(&c->chunk, b->ctx->arena, halves);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
+    TRY_ALLOC(second);
+    TRY(chunk_halve(&c->chunk, b->ctx->arena, halves));
     *second = (struct chunk_part){ .chunk = halves[1],
                                    .document = c->document,
                                    .whole = c->whole,

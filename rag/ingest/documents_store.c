@@ -65,16 +65,13 @@ static enum shoal_err begin_set(struct documents_writer *w, void *arg, struct er
     struct document_set *set = arg;
     struct document_unit *units = NULL;
     size_t len = 0;
-    enum shoal_err rc = read_units(w, set, false, &units, &len, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    rc = set->stores ? documents_begin(w, units, len, &set->is_done, why)
-                     : begin_delete(w, units, len, &set->is_done, why);
-    for (size_t i = 0; i < len && rc == SHOAL_OK; i++) {
+    TRY(read_units(w, set, false, &units, &len, why));
+    TRY(set->stores ? documents_begin(w, units, len, &set->is_done, why)
+                    : begin_delete(w, units, len, &set->is_done, why));
+    for (size_t i = 0; i < len; i++) {
         set->list[i]->was_there = set->list[i]->was_there || units[i].head.is_there;
     }
-    return rc;
+    return SHOAL_OK;
 }
 
 static enum shoal_err finish_set(struct documents_writer *w, void *arg, struct errbuf *why)
@@ -141,10 +138,7 @@ static enum shoal_err write_shard(const struct documents_batch *b, const struct 
         }
         const size_t more = documents_bytes(b, d);
         if (set->len > 0 && bytes + more > DOCUMENTS_OP_BYTES_MAX) {
-            const enum shoal_err rc = write_set(b, c, set, why);
-            if (rc != SHOAL_OK) {
-                return rc;
-            }
+            TRY(write_set(b, c, set, why));
             set->len = 0;
             bytes = 0;
         }
@@ -252,11 +246,7 @@ static enum shoal_err hold_delete(struct documents_batch *b, struct errbuf *why)
     for (size_t i = 0; i < b->in.len; i++) {
         keys[i] = b->in.list[i].id;
     }
-    const enum shoal_err rc = documents_head_fetch(b->collection, b->ctx, keys, b->in.len, heads,
-                                                   why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
+    TRY(documents_head_fetch(b->collection, b->ctx, keys, b->in.len, heads, why));
     for (size_t i = 0; i < b->in.len; i++) {
         op.points_len += (uint32_t)heads[i].points_len;
     }
@@ -267,11 +257,8 @@ static enum shoal_err hold_delete(struct documents_batch *b, struct errbuf *why)
 enum shoal_err documents_remove(struct documents_batch *b, uint64_t *deleted, struct errbuf *why)
 {
     *deleted = 0;
-    enum shoal_err rc = hold_delete(b, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    rc = documents_store(b, why);
+    TRY(hold_delete(b, why));
+    const enum shoal_err rc = documents_store(b, why);
     for (size_t i = 0; i < b->in.len; i++) {
         *deleted += b->in.list[i].was_there;
     }

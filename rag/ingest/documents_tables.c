@@ -123,9 +123,7 @@ static enum shoal_err find_in_chunks(const struct document_in *d, struct arena *
                                      struct buf *pieces)
 {
     struct excerpt e = { .fragments = arena_array(arena, d->chunks_len, sizeof(*e.fragments)) };
-    if (e.fragments == NULL) {
-        return SHOAL_ENOMEM;
-    }
+    TRY_ALLOC(e.fragments);
     for (const struct text_chunk *c = d->chunks; c < d->chunks + d->chunks_len; c++) {
         e.fragments[e.len++] = (struct fragment){ .text = c->text,
                                                   .gap = c->gap.len > 0 ? c->gap : SLICE_LIT(""),
@@ -136,10 +134,7 @@ static enum shoal_err find_in_chunks(const struct document_in *d, struct arena *
                                                   .page = c->page,
                                                   .line = c->line };
     }
-    const enum shoal_err rc = fragments_join(e.fragments, e.len, arena, &e.document);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
+    TRY(fragments_join(e.fragments, e.len, arena, &e.document));
     documents_find_tables(&e, pieces);
     return pieces->failed;
 }

@@ -220,13 +220,12 @@ static enum shoal_err upsert_write(struct documents_writer *w, const struct upse
 static enum shoal_err delete_points(struct documents_writer *w, const struct point_id *ids,
                                     size_t len, struct guard_list guards, struct errbuf *why)
 {
-    enum shoal_err rc = SHOAL_OK;
-    for (size_t at = 0; at < len && rc == SHOAL_OK; at += OP_POINTS_MAX) {
+    for (size_t at = 0; at < len; at += OP_POINTS_MAX) {
         const size_t n = len - at < OP_POINTS_MAX ? len - at : OP_POINTS_MAX;
         const struct op op = { .kind = OP_DELETE, .points_len = (uint32_t)n, .points = ids + at };
-        rc = write_op(w, op, NULL, guards, why);
+        TRY(write_op(w, op, NULL, guards, why));
     }
-    return rc;
+    return SHOAL_OK;
 }
 
 /* --- plans ------------------------------------------------------------------------------------ */
@@ -392,10 +391,7 @@ enum shoal_err documents_begin(struct documents_writer *w, const struct document
     *is_done = true;
     for (size_t i = 0; i < len; i++) {
         bool is_unit_done = false;
-        const enum shoal_err rc = add_unit(w, &u, &units[i], &blanks_left, &is_unit_done);
-        if (rc != SHOAL_OK) {
-            return rc;
-        }
+        TRY(add_unit(w, &u, &units[i], &blanks_left, &is_unit_done));
         *is_done = *is_done && is_unit_done;
     }
     return upsert_write(w, &u, w->op_id, guards, why);
@@ -479,18 +475,12 @@ enum shoal_err documents_finish(struct documents_writer *w, const struct documen
         return SHOAL_ENOMEM;
     }
     if (stores && !fits_one_op(w, units[0].next)) { /* such a unit is written alone */
-        const enum shoal_err rc = write_bodies(w, &units[0], why);
-        if (rc != SHOAL_OK) {
-            return rc;
-        }
+        TRY(write_bodies(w, &units[0], why));
     }
     /* No later version has the id of a far point, so these need no guard. */
-    enum shoal_err rc = delete_points(w, far, far_len, (struct guard_list){ .len = 0 }, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    rc = delete_points(w, near, near_len, guards, why);
-    return rc == SHOAL_OK && stores ? complete_heads(w, units, len, guards, why) : rc;
+    TRY(delete_points(w, far, far_len, (struct guard_list){ .len = 0 }, why));
+    TRY(delete_points(w, near, near_len, guards, why));
+    return stores ? complete_heads(w, units, len, guards, why) : SHOAL_OK;
 }
 
 /* --- parts ------------------------------------------------------------------------------------ */
@@ -515,19 +505,13 @@ static enum shoal_err delete_part(struct documents_writer *w, struct slice key,
 {
     struct documents_head head;
     struct document_unit unit;
-    enum shoal_err rc = documents_read_heads(w, &key, 1, &head, why);
     *is_gone = true;
-    if (rc != SHOAL_OK || !head.is_there) {
-        return rc;
+    TRY(documents_read_heads(w, &key, 1, &head, why));
+    if (!head.is_there) {
+        return SHOAL_OK;
     }
-    rc = check_unchanged(w, document, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    rc = documents_plan(w, NULL, &head, &unit);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
+    TRY(check_unchanged(w, document, why));
+    TRY(documents_plan(w, NULL, &head, &unit));
     /* A part that lacks some points must not count as stored. */
     *is_gone = unit.far_len == 0 || head.part_hash.len == 0;
     return *is_gone ? documents_finish(w, &unit, 1, why)
@@ -541,11 +525,8 @@ enum shoal_err documents_delete_parts(struct documents_writer *w, struct slice i
     while (end > first) {
         bool is_gone = false;
         const struct slice key = documents_key(id, end - 1, &w->scratch);
-        const enum shoal_err rc = key.data == NULL ? SHOAL_ENOMEM
-                                                   : delete_part(w, key, head, &is_gone, why);
-        if (rc != SHOAL_OK) {
-            return rc;
-        }
+        TRY_ALLOC(key.data);
+        TRY(delete_part(w, key, head, &is_gone, why));
         end -= is_gone;
     }
     return SHOAL_OK;

@@ -84,11 +84,9 @@ static enum shoal_err probe_embedder(struct gateway *g, const struct collection 
     struct embedder_fingerprint found;
     char expected[FINGERPRINT_TEXT_LEN + 1] = "";
     const struct model_wait wait = { ctx->deadline_ns, ctx->flow };
-    const enum shoal_err rc = model_router_fingerprint(
-        model_router_for(gateway_model_router(g), ctx, c), name, wait, &model, &found, why);
-    if (rc != SHOAL_OK) {
-        return err_prefix(why, rc, "the embedder %.*s does not answer", (int)name.len, name.data);
-    }
+    TRY_PREFIX(model_router_fingerprint(model_router_for(gateway_model_router(g), ctx, c), name,
+                                        wait, &model, &found, why),
+               why, "the embedder %.*s does not answer", (int)name.len, name.data);
     if (config != NULL) {
         (void)slice_put(expected, sizeof(expected), 0, config->fingerprint);
     }
@@ -124,33 +122,28 @@ enum shoal_err standby_status(struct gateway *g, struct slice name, const struct
                               struct standby_status *out, struct errbuf *why)
 {
     struct collection_settings s;
-    struct collection *c = NULL;
-    enum shoal_err rc = read_settings(g, name, ctx->arena, &s, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
+    SCOPED(collection_unref) struct collection *c = NULL;
+    TRY(read_settings(g, name, ctx->arena, &s, why));
     *out = (struct standby_status){ .embedder = s.embedder, .dim = dim_of(&s, "") };
     if (s.standby == NULL && s.backlog_key.len == 0) {
         return SHOAL_OK;
     }
-    rc = gateway_collection(g, name, &c, why);
-    rc = rc == SHOAL_OK ? backlog_status(g, c, ctx, &out->backlog) : rc;
-    if (rc != SHOAL_OK || s.standby == NULL) {
-        collection_unref(c);
-        return rc;
+    TRY(gateway_collection(g, name, &c, why));
+    TRY(backlog_status(g, c, ctx, &out->backlog));
+    if (s.standby == NULL) {
+        return SHOAL_OK;
     }
     out->problem = s.standby->problem;
-    rc = count_progress(c, ctx, out, why);
-    if (rc == SHOAL_OK && out->missing == 0) {
-        rc = find_problem(g, c, ctx, &s, &out->problem);
+    TRY(count_progress(c, ctx, out, why));
+    if (out->missing == 0) {
+        TRY(find_problem(g, c, ctx, &s, &out->problem));
     }
-    collection_unref(c);
     out->standby = s.standby->embedder;
     out->standby_dim = dim_of(&s, SPACE_STANDBY);
     out->truncated = s.standby->truncated;
     out->state = out->missing > 0 ? STANDBY_FILLING : STANDBY_READY;
     out->state = s.standby->is_former ? STANDBY_SWITCHED : out->state;
-    return rc;
+    return SHOAL_OK;
 }
 
 /* --- changes of the settings ------------------------------------------------------------------ */
@@ -164,12 +157,11 @@ static enum shoal_err list_members(struct standby_settings *s, struct arena *are
                                       offsetof(struct standby_settings, problem),
                                       offsetof(struct standby_settings, config) };
     const size_t len = sizeof(members) / sizeof(members[0]) - (s->config == NULL);
-    enum shoal_err rc = SHOAL_OK;
     s->given = (struct json_record){ .len = 0 };
-    for (size_t i = 0; i < len && rc == SHOAL_OK; i++) {
-        rc = json_record_add(s, members[i], arena);
+    for (size_t i = 0; i < len; i++) {
+        TRY(json_record_add(s, members[i], arena));
     }
-    return rc;
+    return SHOAL_OK;
 }
 
 struct standby_start {
@@ -290,10 +282,9 @@ enum shoal_err standby_report(struct gateway *g, struct slice name, const struct
 {
     struct collection_settings s;
     struct standby_settings report = { .truncated = truncated, .problem = slice_from_str(problem) };
-    const enum shoal_err rc = read_settings(g, name, ctx->arena, &s, why);
-    if (rc != SHOAL_OK || s.standby == NULL ||
-        (truncated == 0 && slice_equal(s.standby->problem, report.problem))) {
-        return rc;
+    TRY(read_settings(g, name, ctx->arena, &s, why));
+    if (s.standby == NULL || (truncated == 0 && slice_equal(s.standby->problem, report.problem))) {
+        return SHOAL_OK;
     }
     return gateway_change_collection(g, name, add_report, &report, ctx->deadline_ns, why);
 }
@@ -315,13 +306,12 @@ static enum shoal_err set_texts(const struct standby_request *request, struct st
           own->passage },
         { offsetof(struct embedder_settings, fingerprint), { NULL, 0 }, start->fingerprint.text },
     };
-    enum shoal_err rc = SHOAL_OK;
-    for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]) && rc == SHOAL_OK; i++) {
+    for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++) {
         const struct slice text = texts[i].given.data != NULL ? texts[i].given
                                                               : slice_from_str(texts[i].otherwise);
-        rc = settings_default_embedder_text(&start->prepared, texts[i].at, text, arena);
+        TRY(settings_default_embedder_text(&start->prepared, texts[i].at, text, arena));
     }
-    return rc;
+    return SHOAL_OK;
 }
 
 static bool is_prefix(struct slice text)
@@ -337,11 +327,8 @@ static enum shoal_err tell_shards_of_start(struct gateway *g, struct slice name,
 {
     struct collection *changed = NULL;
     struct query_written written;
-    enum shoal_err rc = gateway_collection(g, name, &changed, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    rc = query_write_schema(changed, ctx, NULL, SHARD_VISIBLE, &written, why);
+    TRY(gateway_collection(g, name, &changed, why));
+    const enum shoal_err rc = query_write_schema(changed, ctx, NULL, SHARD_VISIBLE, &written, why);
     collection_unref(changed);
     return rc == SHOAL_OK
                ? rc
@@ -368,32 +355,21 @@ static enum shoal_err start_change(struct gateway *g, const struct collection *c
     if (directory_version(gateway_parts(g)->directory) < CLUSTER_0_3) {
         return err_set(why, SHOAL_EEXISTS, "upgrade all processes before an embedder is changed");
     }
-    enum shoal_err rc = passages_space(c, &space, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
+    TRY(passages_space(c, &space, why));
     struct model_router *router = model_router_for(gateway_model_router(g), ctx, c);
     const struct model_wait wait = { ctx->deadline_ns, ctx->flow };
-    rc = model_router_fingerprint(router, request->model, wait, &start.model, &start.fingerprint,
-                                  why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    rc = set_texts(request, &start, ctx->arena);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
+    TRY(model_router_fingerprint(router, request->model, wait, &start.model, &start.fingerprint,
+                                 why));
+    TRY(set_texts(request, &start, ctx->arena));
     const struct slice name = slice_from_str(c->name);
     if (embedder_is_companion(slice_from_str(c->embedder), slice_from_str(c->standby.embedder)) &&
         strcmp(start.model.name, c->standby.embedder) != 0 &&
         strcmp(start.model.name, c->embedder) != 0) {
         bool finishes = false; /* Nobody has asked for that standby, so it gives way. */
-        rc = gateway_change_collection(g, name, drop_standby, &finishes, ctx->deadline_ns, why);
+        TRY(gateway_change_collection(g, name, drop_standby, &finishes, ctx->deadline_ns, why));
     }
-    rc = rc != SHOAL_OK
-             ? rc
-             : gateway_change_collection(g, name, add_standby, &start, ctx->deadline_ns, why);
-    return rc == SHOAL_OK ? tell_shards_of_start(g, name, ctx, why) : rc;
+    TRY(gateway_change_collection(g, name, add_standby, &start, ctx->deadline_ns, why));
+    return tell_shards_of_start(g, name, ctx, why);
 }
 
 static enum shoal_err check_filled(const struct collection *c, const struct query_context *ctx,
@@ -402,13 +378,10 @@ static enum shoal_err check_filled(const struct collection *c, const struct quer
     uint64_t lacking = 0;
     struct query_written written;
     /* After this write, every shard refuses documents that have only one vector. */
-    enum shoal_err rc = query_write_schema(c, ctx, NULL, SHARD_VISIBLE, &written, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    rc = count(c, ctx, ONLY_ACTIVE, &lacking, why);
-    return rc != SHOAL_OK || lacking == 0
-               ? rc
+    TRY(query_write_schema(c, ctx, NULL, SHARD_VISIBLE, &written, why));
+    TRY(count(c, ctx, ONLY_ACTIVE, &lacking, why));
+    return lacking == 0
+               ? SHOAL_OK
                : err_set(why, SHOAL_EEXISTS,
                          "searches would miss %" PRIu64 " point%s without a vector of %s; `shoal "
                          "embedder status` tells whether to wait, and --force goes on without them",
@@ -422,21 +395,16 @@ static enum shoal_err switch_over(struct gateway *g, const struct collection *c,
     struct collection_settings s;
     struct standby_swap swap = { request->action == STANDBY_SWITCH, c->standby.embedder };
     const struct slice name = slice_from_str(c->name);
-    enum shoal_err rc = read_settings(g, name, ctx->arena, &s, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
+    TRY(read_settings(g, name, ctx->arena, &s, why));
     if (s.standby == NULL) {
         return err_set(why, SHOAL_EEXISTS,
                        "the collection has one embedder; `shoal embedder start` begins a change");
     }
     if (s.standby->is_former != swap.makes_former) {
-        rc = probe_embedder(g, c, ctx, s.standby->embedder, s.standby->config, why);
-        rc = rc != SHOAL_OK || request->force ? rc : check_filled(c, ctx, why);
+        TRY(probe_embedder(g, c, ctx, s.standby->embedder, s.standby->config, why));
+        TRY(request->force ? SHOAL_OK : check_filled(c, ctx, why));
     }
-    return rc != SHOAL_OK
-               ? rc
-               : gateway_change_collection(g, name, swap_embedders, &swap, ctx->deadline_ns, why);
+    return gateway_change_collection(g, name, swap_embedders, &swap, ctx->deadline_ns, why);
 }
 
 enum shoal_err standby_change(struct gateway *g, const struct collection *c,

@@ -249,12 +249,8 @@ enum shoal_err conversation_resolve(const struct chat_message *history, size_t l
     struct talk_so_far c = { .arena = arena, .likeness = likeness };
     for (size_t i = len > MESSAGES_MAX ? len - MESSAGES_MAX : 0; i < len; i++) {
         struct slice whole;
-        const enum shoal_err rc = slice_is(history[i].role, "user")
-                                      ? take_turn(&c, history[i].content, &whole)
-                                      : take_answer(&c, history[i].content);
-        if (rc != SHOAL_OK) {
-            return rc;
-        }
+        TRY(slice_is(history[i].role, "user") ? take_turn(&c, history[i].content, &whole)
+                                              : take_answer(&c, history[i].content));
     }
     *out = (struct follow_up){ .question = question };
     if (question.len <= TURN_BYTES_MAX && c.question.len > 0) {

@@ -62,10 +62,7 @@ static enum shoal_err add_joined(struct slice sentence, struct arena *arena, con
         buf_init(&text, arena->max);
         (void)buf_append_slice(&text, line_strip(between(*begin, words.list[at].text.data), ","));
         (void)buf_append_char(&text, '?');
-        const enum shoal_err rc = buf_keep(&text, arena, &question);
-        if (rc != SHOAL_OK) {
-            return rc;
-        }
+        TRY(buf_keep(&text, arena, &question));
         add(all, question);
         *begin = words.list[at + 1].text.data;
         at += WORDS_MIN;
@@ -109,10 +106,7 @@ enum shoal_err subquestions_of(struct slice message, struct arena *arena, struct
             begin = end;
         }
         end = sentence.data + sentence.len;
-        const enum shoal_err rc = add_joined(sentence, arena, &begin, out);
-        if (rc != SHOAL_OK) {
-            return rc;
-        }
+        TRY(add_joined(sentence, arena, &begin, out));
     }
     add(out, out->len == 0 ? message : between(begin, message.data + message.len));
     return SHOAL_OK;

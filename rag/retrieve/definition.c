@@ -37,10 +37,7 @@ enum shoal_err definition_is_in(const struct words *term, struct slice text, str
     if (term->len == 0 || term->len > TERM_WORDS_MAX) {
         return SHOAL_OK;
     }
-    const enum shoal_err rc = words_of(text, arena, &s.words);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
+    TRY(words_of(text, arena, &s.words));
     for (size_t i = words_find(&s.words, 0, *term); i < s.words.len && !*out;
          i = words_find(&s.words, i + 1, *term)) {
         const size_t first = i > 0 && is_at(&s, i - 1, ARTICLES) ? i - 1 : i;

@@ -172,19 +172,16 @@ enum shoal_err passage_set_parts(struct passage *p, struct arena *arena)
         return SHOAL_OK;
     }
     struct passage head = *p;
-    struct arena scratch;
     struct document d;
     head.text.len = utf8_cut(p->text, PARTS_TEXT_BYTES_MAX);
-    arena_init(&scratch, PARTS_SCRATCH_BYTES_MAX);
-    enum shoal_err rc = passage_blocks(&head, &scratch, &d);
-    rc = rc == SHOAL_OK ? parts_of(&d, PASSAGE_PARTS_MAX, arena, &p->parts) : rc;
+    SCOPED(arena_release) struct arena scratch = arena_make(PARTS_SCRATCH_BYTES_MAX);
+    TRY(passage_blocks(&head, &scratch, &d));
+    TRY(parts_of(&d, PASSAGE_PARTS_MAX, arena, &p->parts));
     /* A guessed block may reach from the context into the passage's own text. */
-    for (size_t i = 0;
-         rc == SHOAL_OK && i < p->parts.len && p->parts.list[i].begin < p->context.len; i++) {
+    for (size_t i = 0; i < p->parts.len && p->parts.list[i].begin < p->context.len; i++) {
         p->parts.list[i].is_repeated = true;
     }
-    arena_release(&scratch);
-    return rc;
+    return SHOAL_OK;
 }
 
 static enum shoal_err embed(struct gateway *g, const struct collection *c,
@@ -383,11 +380,8 @@ static enum shoal_err read_hits(const struct hybrid_search *s, const struct quer
             is_new = point_id_compare(&scored->hits[k].id, &hit->id) != 0;
         }
         struct passage *p = &list[*len];
-        const enum shoal_err rc = is_new
-                                      ? passage_read(s->collection, hit, s->ctx->arena, p, &is_new)
-                                      : SHOAL_OK;
-        if (rc != SHOAL_OK) {
-            return rc;
+        if (is_new) {
+            TRY(passage_read(s->collection, hit, s->ctx->arena, p, &is_new));
         }
         p->is_by_words = !has_score;
         p->score = has_score ? hit->score : 0;
@@ -477,11 +471,8 @@ static enum shoal_err find(struct gateway *g, const struct collection *c,
     };
     struct query_answer scored = { .len = 0 };
     struct query_answer worded = { .len = 0 };
-    enum shoal_err rc = passages_space(c, &s.space, why);
-    rc = rc == SHOAL_OK ? search_all(g, &s, &scored, &worded, out, why) : rc;
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
+    TRY(passages_space(c, &s.space, why));
+    TRY(search_all(g, &s, &scored, &worded, out, why));
     const struct query_answer *answer = s.vector.vector != NULL ? &scored : &worded;
     out->coverage = answer->coverage;
     out->timings.shards = answer->shards;
@@ -491,17 +482,13 @@ static enum shoal_err find(struct gateway *g, const struct collection *c,
     out->timings.fetch_ns = answer->fetch_ns;
     struct passage *list = arena_array(ctx->arena, scored.len + worded.len, sizeof(*list));
     size_t len = 0;
-    rc = list == NULL ? SHOAL_ENOMEM : read_hits(&s, &scored, &worded, list, &len);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
+    TRY_ALLOC(list);
+    TRY(read_hits(&s, &scored, &worded, list, &len));
     const uint64_t found_ns = clock_mono_ns(ctx->clock);
     struct signals_list found = { .list = list, .len = len };
-    rc = signals_measure(c, ctx, q, &found, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    rc = ranking_sort(model_router_for(gateway_model_router(g), ctx, c), ctx, q, &found, out, why);
+    TRY(signals_measure(c, ctx, q, &found, why));
+    const enum shoal_err rc = ranking_sort(model_router_for(gateway_model_router(g), ctx, c), ctx,
+                                           q, &found, out, why);
     out->timings.rank_ns = clock_mono_ns(ctx->clock) - found_ns;
     return rc;
 }

@@ -115,10 +115,7 @@ enum shoal_err ranking_read(struct model_router *models, const struct query_cont
     struct slice windows[RANKING_TEXTS_MAX];
     bool is_cut[RANKING_TEXTS_MAX] = { false };
     assert(len <= RANKING_TEXTS_MAX);
-    enum shoal_err rc = put_windows(ctx, question, texts, len, windows);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
+    TRY(put_windows(ctx, question, texts, len, windows));
     struct rank_request request = { .question = question,
                                     .texts = windows,
                                     .len = len,
@@ -126,10 +123,7 @@ enum shoal_err ranking_read(struct model_router *models, const struct query_cont
                                     .truncated = is_cut };
     struct rank_stats stats;
     (void)choose_model(models, english_is(question), &request.model); /* Else the default tries. */
-    rc = metered_rank(models, ctx, &request, likely, &stats, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
+    TRY(metered_rank(models, ctx, &request, likely, &stats, why));
     for (size_t i = 0; i < len; i++) {
         likely[i] = isnan(likely[i]) || texts[i].len == 0 ? 0 : ranking_probability(likely[i]);
         if (truncated != NULL) {

@@ -281,19 +281,14 @@ const struct json_type signals_type = { JSON_OBJECT_TYPE(float[SIGNALS], signal_
 enum shoal_err signals_take_weights(struct json_reader *r, struct json_value v, void *out)
 {
     float given[SIGNALS] = { 1, 1, 1, 1 };
-    const enum shoal_err rc = JSON_READ_CLOSED(r, v, signal_keys, given);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
+    TRY(JSON_READ_CLOSED(r, v, signal_keys, given));
     const float first = fmaxf(given[SIGNAL_VECTORS],
                               fmaxf(given[SIGNAL_WORDS], given[SIGNAL_NAME]));
     if (first == 0) {
         return err_set(r->why, SHOAL_EVALIDATION, "vectors, words or name must be above 0");
     }
     float *weights = arena_array(r->arena, SIGNALS, sizeof(*weights));
-    if (weights == NULL) {
-        return SHOAL_ENOMEM;
-    }
+    TRY_ALLOC(weights);
     for (size_t i = 0; i < SIGNALS; i++) {
         weights[i] = given[i] / fmaxf(first, given[SIGNAL_RERANKER]);
     }

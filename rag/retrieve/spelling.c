@@ -127,10 +127,7 @@ static enum shoal_err compare(struct suspects *s, const struct passages *found, 
         const struct slice texts[] = { p->place, p->section, p->text };
         for (size_t k = 0; k < sizeof(texts) / sizeof(texts[0]); k++) {
             struct words words;
-            const enum shoal_err rc = words_of(texts[k], arena, &words);
-            if (rc != SHOAL_OK) {
-                return rc;
-            }
+            TRY(words_of(texts[k], arena, &words));
             compare_with(s, texts[k], &words);
         }
     }
@@ -235,9 +232,9 @@ enum shoal_err spelling_mend(struct gateway *g, const struct collection *c,
     struct words words;
     struct suspects s;
     *out = q->text;
-    enum shoal_err rc = words_of(q->text, ctx->arena, &words);
-    if (rc != SHOAL_OK || found->len == 0) {
-        return rc;
+    TRY(words_of(q->text, ctx->arena, &words));
+    if (found->len == 0) {
+        return SHOAL_OK;
     }
     for (size_t i = 0; i < words.len; i++) {
         const char *word = q->text.data + words.list[i].begin;
@@ -247,11 +244,8 @@ enum shoal_err spelling_mend(struct gateway *g, const struct collection *c,
     if (s.len == 0) {
         return SHOAL_OK;
     }
-    rc = compare(&s, found, ctx->arena);
-    rc = rc == SHOAL_OK ? search_variants(g, c, ctx, *q, &s, why) : rc;
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
+    TRY(compare(&s, found, ctx->arena));
+    TRY(search_variants(g, c, ctx, *q, &s, why));
     struct buf mended;
     size_t at = 0;
     buf_init(&mended, q->text.len + s.len * LETTERS_MAX);

@@ -94,10 +94,7 @@ static enum shoal_err add_index(struct gateway *g, const struct collection *c,
     const struct strict_request request = {
         .collection = c, .ctx = ctx, .retry_after_s = &retry_after_s, .why = why
     };
-    const enum shoal_err rc = strict_hold_index(request, field);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
+    TRY(strict_hold_index(request, field));
     char text[256];
     const int len = snprintf(text, sizeof(text), "{\"field_name\": \"%.*s\", \"field_schema\": %s}",
                              (int)field.len, field.data, definition);
@@ -112,26 +109,22 @@ static enum shoal_err add_index(struct gateway *g, const struct collection *c,
 enum shoal_err word_index_add(struct gateway *g, struct slice collection,
                               const struct query_context *ctx, struct errbuf *why)
 {
-    struct collection *c = NULL;
+    SCOPED(collection_unref) struct collection *c = NULL;
     struct query_info info;
-    enum shoal_err rc = gateway_collection(g, collection, &c, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    rc = query_info(c, ctx, &info, why);
+    TRY(gateway_collection(g, collection, &c, why));
+    TRY(query_info(c, ctx, &info, why));
     /* A node of an earlier version could not apply the definition. */
     const bool is_upgraded = directory_version(gateway_parts(g)->directory) >= CLUSTER_0_4;
-    for (size_t i = 0; i < WORD_INDEX_FIELDS && rc == SHOAL_OK; i++) {
+    for (size_t i = 0; i < WORD_INDEX_FIELDS; i++) {
         const struct slice present = definition_of(&info, word_index_fields[i]);
         if (present.len > 0 && !slice_is(present, WORD_INDEX_EARLIER_DEFINITION)) {
             continue;
         }
         if (present.len == 0 || is_upgraded) {
-            rc = add_index(g, c, ctx, word_index_fields[i],
-                           is_upgraded ? WORD_INDEX_DEFINITION : WORD_INDEX_EARLIER_DEFINITION,
-                           why);
+            TRY(add_index(g, c, ctx, word_index_fields[i],
+                          is_upgraded ? WORD_INDEX_DEFINITION : WORD_INDEX_EARLIER_DEFINITION,
+                          why));
         }
     }
-    collection_unref(c);
-    return rc;
+    return SHOAL_OK;
 }

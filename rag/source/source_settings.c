@@ -118,10 +118,7 @@ static enum shoal_err take_rule(struct json_reader *r, struct json_value v, void
     struct source_rule *rule = out;
     struct buf text;
     struct slice anchored = { 0 };
-    enum shoal_err rc = JSON_READ_CLOSED(r, v, rule_keys, rule);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
+    TRY(JSON_READ_CLOSED(r, v, rule_keys, rule));
     const char *path = rule->path + strspn(rule->path, "/");
     if (path[0] == '!' || strncmp(path, "./", 2) == 0 || strlen(path) > GLOB_BYTES_MAX) {
         return err_set(r->why, SHOAL_EINVAL,
@@ -130,7 +127,7 @@ static enum shoal_err take_rule(struct json_reader *r, struct json_value v, void
     }
     buf_init(&text, RECORD_VALUE_MAX);
     (void)buf_printf(&text, "/%s", path[0] == '\0' ? "*" : path);
-    rc = buf_keep(&text, r->arena, &anchored);
+    const enum shoal_err rc = buf_keep(&text, r->arena, &anchored);
     rule->path = anchored.data;
     return rc;
 }
@@ -180,10 +177,7 @@ static enum shoal_err take_settings(struct json_reader *r, struct json_value v, 
 {
     struct source_settings *s = out;
     struct json_value given;
-    const enum shoal_err rc = JSON_READ_CLOSED(r, v, settings_keys, s);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
+    TRY(JSON_READ_CLOSED(r, v, settings_keys, s));
     if (s->paths_len > 0 && (!s->mirror || s->address[0] != '/')) {
         return err_set(r->why, SHOAL_EINVAL, "paths: only for a mirror of a folder; use include");
     }

@@ -322,17 +322,14 @@ enum shoal_err sql_run(const struct table_scope *scope, struct slice query, uint
         return err_set(why, SHOAL_EINVAL, "query: must be a text of 1 to %d bytes",
                        SQL_QUERY_BYTES_MAX);
     }
-    enum shoal_err rc = sql_query_read(query, ctx->arena, &all.query)
-                            ? table_list_read(scope, 0, &all.list, why)
-                            : SHOAL_ENOMEM;
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
+    TRY(sql_query_read(query, ctx->arena, &all.query) ? table_list_read(scope, 0, &all.list, why)
+                                                      : SHOAL_ENOMEM);
     int code = prepare(&all, query, &statement);
     code = code == SQLITE_OK ? prepare_with_facets(&all, &checked) : code;
-    rc = code == SQLITE_OK
-             ? put_result(&all, statement, checked != NULL ? checked : statement, limit, out)
-             : explain(&all, code);
+    const enum shoal_err rc = code == SQLITE_OK
+                                  ? put_result(&all, statement,
+                                               checked != NULL ? checked : statement, limit, out)
+                                  : explain(&all, code);
     (void)sqlite3_finalize(checked);
     (void)sqlite3_finalize(statement);
     sql_sandbox_close(&all.sandbox);

@@ -126,11 +126,7 @@ static enum shoal_err map_columns(struct table_builder *b, const struct document
             c++;
         }
         while (b->table.columns_len <= c) {
-            const enum shoal_err rc = add_column(b,
-                                                 b->table.columns_len == c ? name : SLICE_LIT(""));
-            if (rc != SHOAL_OK) {
-                return rc;
-            }
+            TRY(add_column(b, b->table.columns_len == c ? name : SLICE_LIT("")));
         }
         column_at(b, c)->column.type = d->columns[table->first + i].type; /* until cells vote */
         is_taken[c] = true;
@@ -244,13 +240,13 @@ enum shoal_err table_builder_add(struct table_builder *b, const struct document 
             return SHOAL_ENOMEM;
         }
     }
-    size_t *map = mem_calloc(d->blocks[block].len + 1, sizeof(*map));
-    enum shoal_err rc = map == NULL ? SHOAL_ENOMEM : map_columns(b, d, block, map);
-    for (uint32_t i = block + 1; i < end && rc == SHOAL_OK; i++) {
-        rc = table_takes_row(&d->blocks[i]) ? add_row(b, d, &d->blocks[i], map) : SHOAL_OK;
+    SCOPED(mem_free) size_t *map = mem_calloc(d->blocks[block].len + 1, sizeof(*map));
+    TRY_ALLOC(map);
+    TRY(map_columns(b, d, block, map));
+    for (uint32_t i = block + 1; i < end; i++) {
+        TRY(table_takes_row(&d->blocks[i]) ? add_row(b, d, &d->blocks[i], map) : SHOAL_OK);
     }
-    mem_free(map);
-    return rc;
+    return SHOAL_OK;
 }
 
 /* --- the whole -------------------------------------------------------------------------------- */

@@ -110,10 +110,7 @@ static enum shoal_err add_rows(struct table_loader *l, const struct excerpt *e,
             table_put_prose(d, document_section(d, i), &l->prose);
         }
         l->out->is_partial |= e->has_holes && (b->is_cut_before || b->is_cut_after);
-        const enum shoal_err rc = table_builder_add(&l->builder, d, i);
-        if (rc != SHOAL_OK) {
-            return rc;
-        }
+        TRY(table_builder_add(&l->builder, d, i));
     }
     struct table_row *rows = (void *)l->builder.rows.data;
     for (size_t i = before; i < l->builder.table.rows_len; i++) {
@@ -216,16 +213,11 @@ static enum shoal_err build(struct table_loader *l)
 {
     struct loaded_table *t = l->out = mem_calloc(1, sizeof(*t));
     struct slice chunks;
-    if (t == NULL) {
-        return SHOAL_ENOMEM;
-    }
+    TRY_ALLOC(t);
     atomic_init(&t->refs, 1);
     arena_init(&t->arena, SIZE_MAX / 2);
     table_builder_init(&l->builder, &t->arena);
-    const enum shoal_err rc = read_pieces(l);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
+    TRY(read_pieces(l));
     if (buf_keep(&l->key, &t->arena, &t->key) != SHOAL_OK ||
         buf_keep(&l->prose, &t->arena, &t->prose) != SHOAL_OK ||
         buf_keep(&l->chunks, &t->arena, &chunks) != SHOAL_OK) {

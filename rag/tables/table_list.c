@@ -151,21 +151,20 @@ static enum shoal_err read_document(struct table_lister *r, const struct documen
 static enum shoal_err read_documents(struct table_lister *r)
 {
     struct query_records page = { .has_next = true, .next = point_id_num(0) };
-    enum shoal_err rc = SHOAL_OK;
-    while (rc == SHOAL_OK && page.has_next) {
+    while (page.has_next) {
         const struct point_id offset = page.next;
         const struct shard_scroll q = {
             .offset = &offset, .limit = PAGE_HEADS, .filter = r->heads, .what.with_payload = true
         };
         arena_reset(&r->scratch);
-        rc = query_scroll(r->group, &r->ctx, &q, &page, r->why);
-        for (size_t i = 0; rc == SHOAL_OK && i < page.len; i++) {
+        TRY(query_scroll(r->group, &r->ctx, &q, &page, r->why));
+        for (size_t i = 0; i < page.len; i++) {
             struct documents_head head = { .id = page.records[i].id, .parts = 1 };
-            rc = documents_head_read(page.records[i].payload, &r->scratch, &head);
-            rc = rc != SHOAL_OK ? rc : read_document(r, &head);
+            TRY(documents_head_read(page.records[i].payload, &r->scratch, &head));
+            TRY(read_document(r, &head));
         }
     }
-    return rc;
+    return SHOAL_OK;
 }
 
 /* Adds the tables with the chunk `at`, as far as they lie within `reach` of it. SHOAL_ETOOBIG: one
@@ -175,17 +174,13 @@ static enum shoal_err read_window(struct table_lister *r, const struct open_docu
 {
     const size_t first = at > reach ? at - reach : 0;
     struct excerpt e;
-    struct buf pieces;
+    SCOPED(buf_release) struct buf pieces = buf_make(SCRATCH_BYTES_MAX);
     arena_reset(&r->scratch);
-    enum shoal_err rc = documents_excerpt(d, first, at + reach + 1, &e, r->why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
+    TRY(documents_excerpt(d, first, at + reach + 1, &e, r->why));
     r->common.is_partial = e.has_holes || !d->is_whole;
-    buf_init(&pieces, SCRATCH_BYTES_MAX);
     documents_find_tables(&e, &pieces);
-    rc = pieces.failed;
-    for (size_t i = 0; i < pieces.len && rc == SHOAL_OK; i += sizeof(struct table_piece)) {
+    TRY(pieces.failed);
+    for (size_t i = 0; i < pieces.len; i += sizeof(struct table_piece)) {
         struct table_piece *p = (void *)(pieces.data + i);
         if (p->end <= r->passage->begin || p->begin >= r->passage->end) {
             continue;
@@ -198,14 +193,12 @@ static enum shoal_err read_window(struct table_lister *r, const struct open_docu
         p->columns = 0; /* It is in no series. */
         p->is_first = false;
         if (p->chunk + reach < at + EDGE_CHUNKS || last + EDGE_CHUNKS > at + reach || s == NULL) {
-            rc = s == NULL ? SHOAL_ENOMEM : SHOAL_ETOOBIG;
-        } else {
-            *s = (struct stored_piece){ *p, d->chunks, d->chunks_len, NULL };
-            add_piece(r, s);
+            return s == NULL ? SHOAL_ENOMEM : SHOAL_ETOOBIG;
         }
+        *s = (struct stored_piece){ *p, d->chunks, d->chunks_len, NULL };
+        add_piece(r, s);
     }
-    buf_release(&pieces);
-    return rc;
+    return SHOAL_OK;
 }
 
 static enum shoal_err read_around(struct table_lister *r)
@@ -218,16 +211,15 @@ static enum shoal_err read_around(struct table_lister *r)
                                .id = p->document,
                                .tenant = p->tenant };
     struct documents_head head = { .parts = 1 };
-    enum shoal_err rc = documents_head_fetch_of(r->group, d.tenant, &r->ctx, &d.id, 1, &head,
-                                                r->why);
-    if (rc != SHOAL_OK || head.document.len == 0) {
-        return rc;
+    TRY(documents_head_fetch_of(r->group, d.tenant, &r->ctx, &d.id, 1, &head, r->why));
+    if (head.document.len == 0) {
+        return SHOAL_OK;
     }
-    rc = read_document(r, &head);
-    if (rc != SHOAL_OK || r->tables.len > before) {
-        return rc;
+    TRY(read_document(r, &head));
+    if (r->tables.len > before) {
+        return SHOAL_OK;
     }
-    rc = documents_open(&d, r->why);
+    enum shoal_err rc = documents_open(&d, r->why);
     const size_t at = documents_find_chunk(&d, &p->id);
     if (rc != SHOAL_OK || at == d.chunks_len) { /* It may have been replaced or deleted by now. */
         return rc == SHOAL_ENOTFOUND ? SHOAL_OK : rc;

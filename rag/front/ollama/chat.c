@@ -219,9 +219,7 @@ static enum shoal_err run_chat(struct call *call, const void *request, void *rep
     struct ollama_reply *out = reply;
     struct chat_request chat = r->chat;
     struct chat_completion *completion = arena_alloc(call->arena, sizeof(*completion));
-    if (completion == NULL) {
-        return SHOAL_ENOMEM;
-    }
+    TRY_ALLOC(completion);
     out->completion = completion;
     chat.model = ollama_model_name(call, chat.model);
     if (chat.messages_len == 0 && chat.prompts_len == 0 && chat.terms.worker_refusal == NULL) {
@@ -230,10 +228,9 @@ static enum shoal_err run_chat(struct call *call, const void *request, void *rep
         set_done(call, "load", out);
         return rc == SHOAL_OK && streams ? call_emit(call, out) : rc;
     }
-    const enum shoal_err rc = chat_complete(call, &chat, streams ? send_line : NULL, NULL,
-                                            completion);
-    if (rc != SHOAL_OK || streams) {
-        return rc;
+    TRY(chat_complete(call, &chat, streams ? send_line : NULL, NULL, completion));
+    if (streams) {
+        return SHOAL_OK;
     }
     const struct chat_choice *choice = &completion->choices[0];
     out->text = choice->text;

@@ -121,14 +121,9 @@ static const struct json_type models_type = { JSON_OBJECT_TYPE(struct ollama_mod
 static enum shoal_err list_models(struct call *call, bool only_loaded, struct ollama_models *out)
 {
     struct model_list all;
-    const enum shoal_err rc = models_list(call, &all);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
+    TRY(models_list(call, &all));
     out->list = arena_array(call->arena, all.len, sizeof(*out->list));
-    if (out->list == NULL) {
-        return SHOAL_ENOMEM;
-    }
+    TRY_ALLOC(out->list);
     for (size_t i = 0; i < all.len; i++) {
         const struct served_model *m = all.entries[i].served;
         const bool is_usable = m == NULL || m->kind == MODEL_GENERATOR || m->kind == MODEL_EMBEDDER;
@@ -221,11 +216,9 @@ static enum shoal_err run_show(struct call *call, const void *request, void *rep
 {
     const struct ollama_show *r = request;
     struct model_entry entry;
-    const enum shoal_err rc = models_get(call, ollama_model_name(call, r->model), &entry);
-    if (rc == SHOAL_OK) {
-        describe(call, &entry, reply);
-    }
-    return rc;
+    TRY(models_get(call, ollama_model_name(call, r->model), &entry));
+    describe(call, &entry, reply);
+    return SHOAL_OK;
 }
 
 const struct handler ollama_show_handler = {

@@ -223,15 +223,12 @@ static enum shoal_err run_completion(struct call *call, const void *request, voi
     struct text_completion *out = reply;
     struct text_stream_state stream = { .include_usage = r->include_usage };
     const bool streams = r->stream || call->wants_events;
-    const enum shoal_err rc = chat_complete(call, &r->chat, streams ? send_chunk : NULL, &stream,
-                                            &out->base);
-    if (rc != SHOAL_OK || streams) {
-        return rc;
+    TRY(chat_complete(call, &r->chat, streams ? send_chunk : NULL, &stream, &out->base));
+    if (streams) {
+        return SHOAL_OK;
     }
     out->choices = arena_array(call->arena, out->base.choices_len, sizeof(*out->choices));
-    if (out->choices == NULL) {
-        return SHOAL_ENOMEM;
-    }
+    TRY_ALLOC(out->choices);
     for (size_t i = 0; i < out->base.choices_len; i++) {
         const struct chat_choice *choice = &out->base.choices[i];
         out->choices[i] = (struct text_choice){ *choice, count_characters(choice->prompt) };

@@ -29,11 +29,9 @@ const struct handler get_page_handler = {
 enum shoal_err rest_put_file(struct rest_call *call)
 {
     struct document_outcome outcome;
-    const enum shoal_err rc = files_put(&call->base, call->req->body, &outcome);
-    if (rc == SHOAL_OK) {
-        json_type_write(&call->w, &document_outcome_type, &outcome);
-    }
-    return rc;
+    TRY(files_put(&call->base, call->req->body, &outcome));
+    json_type_write(&call->w, &document_outcome_type, &outcome);
+    return SHOAL_OK;
 }
 
 /* The bytes come from whoever may write. A browser must not guess their type, run them as a page of
@@ -66,11 +64,9 @@ static enum shoal_err add_disposition(struct rest_call *call, struct slice id)
         const bool is_plain = (c < 0x80 && isalnum(c)) || c == '.' || c == '-' || c == '_';
         (void)(is_plain ? buf_append(&text, at, 1) : buf_printf(&text, "%%%02X", c));
     }
-    const enum shoal_err rc = buf_keep(&text, call->base.arena, &value);
-    if (rc == SHOAL_OK) {
-        http_response_field(call->res, "Content-Disposition", value.data);
-    }
-    return rc;
+    TRY(buf_keep(&text, call->base.arena, &value));
+    http_response_field(call->res, "Content-Disposition", value.data);
+    return SHOAL_OK;
 }
 
 enum shoal_err rest_get_file(struct rest_call *call)

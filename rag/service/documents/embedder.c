@@ -39,10 +39,7 @@ static enum shoal_err get_embedder(struct call *call, const void *request, void 
 {
     struct collection *c = NULL;
     (void)request;
-    const enum shoal_err rc = call_collection(call, &c);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
+    TRY(call_collection(call, &c));
     if (collection_is_confined(c)) {
         return err_set(&call->why, SHOAL_EDENIED, "this counts points that the key may not read");
     }

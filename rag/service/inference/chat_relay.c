@@ -214,38 +214,30 @@ enum shoal_err chat_relay_amend(struct chat_relay *relay, const struct errbuf *r
     const size_t len = strlen(refusal->text);
     const size_t quote_len = refusal->detail.quote_len;
     const char *said = quote_len > 0 && quote_len <= len ? refusal->text + len - quote_len : NULL;
-    struct json_doc *doc = NULL;
+    SCOPED(json_free) struct json_doc *doc = NULL;
     struct json_writer w;
     struct json_value v;
     struct slice key;
-    struct buf rest;
-    struct buf ignored;
-    enum shoal_err rc = said == NULL ? SHOAL_ENOTFOUND : json_parse(*body, &doc, NULL);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    rc = SHOAL_ENOTFOUND;
+    SCOPED(buf_release) struct buf rest = { 0 };
+    SCOPED(buf_release) struct buf ignored = buf_make(REPLY_BYTES_MAX);
+    bool has_dropped = false;
+    TRY(said == NULL ? SHOAL_ENOTFOUND : json_parse(*body, &doc, NULL));
     json_begin_body(&w, &rest, REPLY_BYTES_MAX);
-    buf_init(&ignored, REPLY_BYTES_MAX);
     (void)buf_append_slice(&ignored, relay->ignored);
     for (struct json_iter it = json_iter(json_root(doc)); json_next(&it, &key, &v);) {
         if (!has_name(said, key) || has_name(NEEDED_MEMBERS, key)) {
             copy(&w, key, v);
             continue;
         }
-        rc = SHOAL_OK;
+        has_dropped = true;
         if (!slice_is(key, "n_predict")) { /* That bound is sent as max_tokens too. */
             (void)buf_append_str(&ignored, ignored.len > 0 ? ", " : "");
             (void)buf_append_slice(&ignored, key);
         }
     }
     json_end_object(&w);
-    json_free(doc);
-    rc = rc == SHOAL_OK ? buf_keep(&rest, arena, body) : rc;
-    rc = rc == SHOAL_OK ? buf_keep(&ignored, arena, &relay->ignored) : rc;
-    buf_release(&rest);
-    buf_release(&ignored);
-    return rc;
+    TRY(has_dropped ? buf_keep(&rest, arena, body) : SHOAL_ENOTFOUND);
+    return buf_keep(&ignored, arena, &relay->ignored);
 }
 
 /* --- the reply -------------------------------------------------------------------------------- */

@@ -283,10 +283,7 @@ static enum shoal_err fill_batch(struct call *call, const struct text_vector **l
            default_vectors_apply(call->collection, t->space) ==
                default_vectors_apply(call->collection, (*list)->space);
          t = t->next) {
-        const enum shoal_err rc = find_embedder(call, t, &model); /* Their spaces may differ. */
-        if (rc != SHOAL_OK) {
-            return rc;
-        }
+        TRY(find_embedder(call, t, &model)); /* Their spaces may differ. */
         texts[len++] = t->text;
     }
     const enum shoal_err rc = embed_batch(call, &model, texts, len, (*list)->is_image, &got);

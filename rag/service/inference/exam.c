@@ -172,14 +172,12 @@ static enum shoal_err generate(struct exam_run *r, struct slice *reply)
     struct generate_stats stats = { .generated_tokens = 0 };
     uint32_t granted = 0;
     r->calls = (struct tool_calls){ .len = 0 };
-    enum shoal_err rc = call_reserve_tokens(call, r->chat.max_tokens, &granted);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    rc = granted < r->chat.max_tokens
-             ? err_set(&call->why, SHOAL_ELIMITED, "the limit of tokens would cut a reply short")
-             : metered_chat(models_router(call), &call->ctx, slice_from_str(r->model), &r->chat,
-                            &listener, &stats, &call->why);
+    TRY(call_reserve_tokens(call, r->chat.max_tokens, &granted));
+    const enum shoal_err rc =
+        granted < r->chat.max_tokens
+            ? err_set(&call->why, SHOAL_ELIMITED, "the limit of tokens would cut a reply short")
+            : metered_chat(models_router(call), &call->ctx, slice_from_str(r->model), &r->chat,
+                           &listener, &stats, &call->why);
     call_settle_tokens(call, stats.generated_tokens);
     if (rc != SHOAL_OK || r->rc != SHOAL_OK) {
         return r->rc != SHOAL_OK ? r->rc : rc;

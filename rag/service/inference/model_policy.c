@@ -376,14 +376,11 @@ static enum shoal_err examine(struct call *call, const void *request, void *repl
     const bool streams = ((const struct exam_body *)request)->stream || call->wants_events;
     struct exam_report *out = reply;
     struct served_model model;
-    enum shoal_err rc = find_checked(call, &model, out->named.model);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
+    TRY(find_checked(call, &model, out->named.model));
     call->ctx.deadline_ns = call_patient_deadline(call);
     out->named.check.weights = model.weights;
     out->total = EXAM_ITEMS_LEN;
-    rc = ask_items(call, streams, out);
+    const enum shoal_err rc = ask_items(call, streams, out);
     out->stored = rc == SHOAL_OK ? &out->named : NULL;
     out->error = rc == SHOAL_OK ? NULL : err_why(&call->why, rc);
     const enum shoal_err sent = call->is_streaming ? call_emit(call, out) : SHOAL_OK;

@@ -36,11 +36,7 @@ static enum shoal_err rank_batch(struct call *call, const struct rerank_texts_re
         .is_paid = true,
         .truncated = truncated,
     };
-    const enum shoal_err rc = metered_rank(models_router(call), &call->ctx, &batch, logits, &stats,
-                                           &call->why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
+    TRY(metered_rank(models_router(call), &call->ctx, &batch, logits, &stats, &call->why));
     if (asks_alias) {
         memcpy(out->model.name, stats.model, sizeof(out->model.name));
     }
@@ -65,16 +61,11 @@ enum shoal_err rerank_texts(struct call *call, const struct rerank_texts_request
 {
     *out = (struct rerank_texts_reply){ .list = arena_array(call->arena, request->len,
                                                             sizeof(*out->list)) };
-    if (out->list == NULL) {
-        return SHOAL_ENOMEM;
-    }
-    enum shoal_err rc = models_choose(call, MODEL_RERANKER, request->model, &out->model);
-    while (rc == SHOAL_OK && out->len < request->len) {
-        rc = call_is_abandoned(call) ? err_set(&call->why, SHOAL_ECANCELED, "the client has gone")
-                                     : rank_batch(call, request, out);
-    }
-    if (rc != SHOAL_OK) {
-        return rc;
+    TRY_ALLOC(out->list);
+    TRY(models_choose(call, MODEL_RERANKER, request->model, &out->model));
+    while (out->len < request->len) {
+        TRY(call_is_abandoned(call) ? err_set(&call->why, SHOAL_ECANCELED, "the client has gone")
+                                    : rank_batch(call, request, out));
     }
     qsort(out->list, out->len, sizeof(*out->list), compare_texts);
     out->len = request->limit > 0 && request->limit < out->len ? request->limit : out->len;

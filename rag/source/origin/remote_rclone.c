@@ -141,10 +141,7 @@ static enum shoal_err read_output(struct rclone_run *run, int fd, struct errbuf 
         const struct slice all = slice_make(text, len + (size_t)got);
         size_t at = 0;
         for (size_t end = line_end(all, 0); end < all.len; end = line_end(all, at)) {
-            const enum shoal_err rc = take_line(run, slice_make(text + at, end - at), why);
-            if (rc != SHOAL_OK) {
-                return rc;
-            }
+            TRY(take_line(run, slice_make(text + at, end - at), why));
             at = end + 1;
         }
         len = all.len - at;

@@ -99,10 +99,7 @@ static enum shoal_err take_page(char *page, struct slice prefix, origin_take_fn 
             .bytes = strtoull(s3_element(at, "<Size>").data, NULL, 10),
             .modified_s = remote_seconds(s3_element(at, "<LastModified>")),
         };
-        const enum shoal_err rc = entry.name.len == 0 ? SHOAL_OK : take(arg, &entry);
-        if (rc != SHOAL_OK) {
-            return rc;
-        }
+        TRY(entry.name.len == 0 ? SHOAL_OK : take(arg, &entry));
         at = end + 1;
     }
     return SHOAL_OK;
