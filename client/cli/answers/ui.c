@@ -82,12 +82,10 @@ static enum shoal_err open_by_file(const char *dir, const char *url, struct errb
                              "<meta http-equiv=\"refresh\" content=\"0;url=%s\">\n"
                              "<a href=\"%s\">Open the console</a>\n",
                              url, url);
-    enum shoal_err rc = disk_join(path, sizeof(path), dir, "console.html");
-    rc = rc == SHOAL_OK ? disk->write_whole(disk->arg, path, page, (size_t)len, why) : rc;
-    if (rc == SHOAL_OK) {
-        open_browser(path);
-    }
-    return rc;
+    TRY(disk_join(path, sizeof(path), dir, "console.html"));
+    TRY(disk->write_whole(disk->arg, path, page, (size_t)len, why));
+    open_browser(path);
+    return SHOAL_OK;
 }
 
 /* Its key only reads, since the index follows the files. */

@@ -460,18 +460,15 @@ static enum shoal_err follow_move(const struct folder_indexes *all, struct folde
 static enum shoal_err choose(struct folder_indexes *all, struct folder_index **out,
                              struct errbuf *why)
 {
-    enum shoal_err rc = take_over(all, why);
-    if (rc != SHOAL_OK || (*out = find_cover(all)) != NULL) {
-        return rc;
+    TRY(take_over(all, why));
+    if ((*out = find_cover(all)) != NULL) {
+        return SHOAL_OK;
     }
     for (struct folder_index *x = all->first; x != NULL; x = x->next) {
         if (x->name[0] == '\0' || folder_index_is_used(x)) {
             continue;
         }
-        rc = follow_move(all, x, why);
-        if (rc != SHOAL_OK) {
-            return rc;
-        }
+        TRY(follow_move(all, x, why));
         if (is_whole(all->named) && has_same_paths(&x->files, all->named)) {
             x->files = *all->named;
             *out = x;
@@ -486,10 +483,9 @@ enum shoal_err folder_indexes_choose(struct folder_indexes *all, struct folder_i
                                      struct errbuf *why)
 {
     const uint64_t providers = folder_settings_providers();
-    const enum shoal_err rc = choose(all, out, why);
-    if (rc != SHOAL_OK || (*out)->providers == providers ||
-        !folder_files_equal(&(*out)->files, all->named)) {
-        return rc;
+    TRY(choose(all, out, why));
+    if ((*out)->providers == providers || !folder_files_equal(&(*out)->files, all->named)) {
+        return SHOAL_OK;
     }
     (*out)->providers = providers;
     return save(*out, why);

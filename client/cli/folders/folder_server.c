@@ -304,10 +304,7 @@ static enum shoal_err start(struct folder_server *s, struct folder_launch *l, st
     uint8_t bytes[DIGEST_LEN];
     char key[DIGEST_HEX_LEN + 1];
     int fds[3] = { -1, -1, -1 };
-    const enum shoal_err rc = end_server(s, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
+    TRY(end_server(s, why));
     source->fill(source->arg, bytes, sizeof(bytes));
     digest_of(bytes, sizeof(bytes), key);
     bool ok = write_file(s, ".shoalignore", SLICE_LIT("*\n")) &&

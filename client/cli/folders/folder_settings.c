@@ -242,10 +242,7 @@ enum shoal_err folder_settings_load(const char *program, struct folder_settings 
     if (settings_file_path(path, NULL) == SHOAL_OK) {
         add_file(&out->record, path, "");
     }
-    const enum shoal_err rc = settings_file_environment(&out->arena, &out->environment, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
+    TRY(settings_file_environment(&out->arena, &out->environment, why));
     add_file(&out->record, program, "");
     add_model_lists(out, program);
     for (char **e = out->environment; *e != NULL; e++) {
