@@ -27,6 +27,7 @@
 #include "index/format.h"
 #include "index/index.h"
 #include "index/kernel/avx512.h"
+#include "index/spill.h"
 
 #include <assert.h>
 #include <getopt.h>
@@ -190,8 +191,8 @@ static void prepare_codes(struct bench *b)
         char *codes = NULL;
         size_t len = 0;
         uint64_t start_ns = clock_mono_ns(clock_real());
-        enum shoal_err rc = index_encode(&b->opt.config, (const void *)b->vectors.data, b->rows,
-                                         NULL, &codes, &len, &why);
+        enum shoal_err rc = index_encode(&b->opt.config, NULL, (const void *)b->vectors.data,
+                                         b->rows, NULL, &codes, &len, &why);
         if (rc != SHOAL_OK) {
             die("encode", rc, &why);
         }

@@ -283,9 +283,9 @@ bool index_builds_in_passes(const struct index_config *config, size_t rows)
            ivf__gets_groups(rows, config->dim);
 }
 
-enum shoal_err index_encode_spilled(const struct index_config *config, struct index_spill *spill,
-                                    const float *vectors, size_t rows, const atomic_bool *cancel,
-                                    char **codes_out, size_t *codes_len_out, struct errbuf *why)
+enum shoal_err index_encode(const struct index_config *config, struct index_spill *spill,
+                            const float *vectors, size_t rows, const atomic_bool *cancel,
+                            char **codes_out, size_t *codes_len_out, struct errbuf *why)
 {
     *codes_out = NULL;
     *codes_len_out = 0;
@@ -299,13 +299,6 @@ enum shoal_err index_encode_spilled(const struct index_config *config, struct in
         return err_set(why, SHOAL_EINVAL, "codec is none: there is nothing to encode");
     }
     return codes_build(&own, spill, vectors, rows, NULL, cancel, codes_out, codes_len_out, why);
-}
-
-enum shoal_err index_encode(const struct index_config *config, const float *vectors, size_t rows,
-                            const atomic_bool *cancel, char **codes_out, size_t *codes_len_out,
-                            struct errbuf *why)
-{
-    return index_encode_spilled(config, NULL, vectors, rows, cancel, codes_out, codes_len_out, why);
 }
 
 /* Vectors as the config says that they lie. */

@@ -20,8 +20,8 @@
  *
  * With codes, a search compares codes first, and then the best rows again by their vectors (it
  * rescores them). So it reads a fraction of the memory and still gives exact scores. Codes do not
- * depend on the other bytes: index_encode makes codes of another codec for the same index, and an
- * index that lost its codes works, only slower.
+ * depend on the other bytes: index_encode (spill.h) makes codes of another codec for the same
+ * index, and an index that lost its codes works, only slower.
  *
  * Bytes and codes can be built again from the vectors at any time. The segment has compared them
  * with their checksum before they come here. Opening still checks their structure, since a checksum
@@ -188,13 +188,6 @@ void index_built_release(struct index_built *built);
 /* Whether index_build reads so many vectors only from the first to the last, a few times over. They
  * may then lie in a mapped file that is larger than memory. If true, it is true for more rows. */
 bool index_builds_in_passes(const struct index_config *config, size_t rows);
-
-/* Makes only codes, for vectors in stored order. Uses the config's distance, dim and codec.
- * *codes_out is the caller's (mem_free). Errors as index_build. */
-SHOAL_MUST_CHECK enum shoal_err index_encode(const struct index_config *config,
-                                             const float *vectors, size_t rows,
-                                             const atomic_bool *cancel, char **codes_out,
-                                             size_t *codes_len_out, struct errbuf *why);
 
 /* Opens an index over memory that stays valid and unchanged until index_close. `bytes` come from
  * index_build, with the same config and rows. `vectors` is rows x dim in stored order, of the

@@ -22,18 +22,20 @@ struct index_spill {
     struct scratch files[SPILL_FILES_LEN]; /* start zeroed */
 };
 
-/* As index_build, from a prior, and as index_encode. The results may lie in the files. Also
+/* As index_build, from a prior. The results may lie in the files. Also
  * SHOAL_EFULL and SHOAL_EIO. */
 SHOAL_MUST_CHECK enum shoal_err index_build_from(const struct index_config *config,
                                                  struct index_prior *prior,
                                                  struct index_spill *spill, const float *vectors,
                                                  size_t rows, const atomic_bool *cancel,
                                                  struct index_built *out, struct errbuf *why);
-SHOAL_MUST_CHECK enum shoal_err index_encode_spilled(const struct index_config *config,
-                                                     struct index_spill *spill,
-                                                     const float *vectors, size_t rows,
-                                                     const atomic_bool *cancel, char **codes_out,
-                                                     size_t *codes_len_out, struct errbuf *why);
+/* Makes only codes, for vectors in stored order. Uses the config's distance, dim and codec. Without
+ * a spill (NULL), *codes_out is the caller's (mem_free). Errors as above. */
+SHOAL_MUST_CHECK enum shoal_err index_encode(const struct index_config *config,
+                                             struct index_spill *spill, const float *vectors,
+                                             size_t rows, const atomic_bool *cancel,
+                                             char **codes_out, size_t *codes_len_out,
+                                             struct errbuf *why);
 /* Takes the place of index_built_release for their results, and closes the files. */
 void index_spill_release(struct index_spill *spill, struct index_built *built);
 

@@ -18,14 +18,12 @@ static bool is_scan(const struct collection *c, const struct query_plan *plan)
                        NULL) == SHOAL_OK;
 }
 
-static bool are_alike(const struct query_node *a, const struct query_node *b)
+static bool has_filter(const struct query_node *node, struct slice text)
 {
     SCOPED(arena_release) struct arena arena;
-    struct slice x;
-    struct slice y;
+    struct slice own;
     arena_init(&arena, FILTER_BYTES_MAX);
-    return a->space == b->space && filter_print(a->filter, &arena, &x, NULL) == SHOAL_OK &&
-           filter_print(b->filter, &arena, &y, NULL) == SHOAL_OK && slice_equal(x, y);
+    return filter_print(node->filter, &arena, &own, NULL) == SHOAL_OK && slice_equal(own, text);
 }
 
 /* Neighbours get different scans, so that each thread begins with one of its own. */
@@ -36,9 +34,13 @@ enum shoal_err query_batch_begin(struct query_batch *b, const struct collection 
     struct query_plan **alike = (struct query_plan **)arena_array(arena, len, sizeof(*alike));
     size_t n = 0;
     TRY_ALLOC(alike);
+    struct slice filter = { .len = 0 };
     for (size_t i = 0; i < len; i++) {
+        const struct query_node *root = &plans[i]->root;
         alike[n] = plans[i];
-        n += is_scan(c, plans[i]) && are_alike(&alike[0]->root, &plans[i]->root);
+        n += is_scan(c, plans[i]) &&
+             (n == 0 ? filter_print(root->filter, arena, &filter, NULL) == SHOAL_OK
+                     : root->space == alike[0]->root.space && has_filter(root, filter));
     }
     if (n < 2) {
         return SHOAL_OK;

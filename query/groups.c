@@ -356,8 +356,8 @@ static enum shoal_err run_round(struct group_gathering *g, const struct query_pl
     struct query_answer answer;
     TRY(query_run(g->collection, g->ctx, plan, &answer, g->why));
     coverage_join(&g->coverage, &answer.coverage);
-    const struct shard_groups *pass = &plan->groups;
-    size_t step = pass->key.len > 0 ? (size_t)FIRST_KEYS * pass->limit * pass->size : answer.len;
+    const struct shard_groups *pass = plan->groups;
+    size_t step = pass != NULL ? (size_t)FIRST_KEYS * pass->limit * pass->size : answer.len;
     size_t at = 0;
     do {
         const struct query_answer part = { .hits = answer.hits + at,
@@ -378,20 +378,21 @@ static enum shoal_err run_pass(struct group_gathering *g, bool *more)
     const size_t shards = g->collection->shards_len;
     const uint32_t size = MIN(g->q->size, SEARCH_K_MAX);
     struct query_plan plan = plan_of(g);
-    plan.groups = (struct shard_groups){
+    struct shard_groups pass = {
         .key = g->q->key,
         .limit = MIN(g->q->plan.root.limit, SEARCH_K_MAX),
         .size = size,
         .enough = (uint32_t)MIN(howmany((size_t)SHARE_MARGIN * size, shards), size),
         .has_all_points = shards == 1,
     };
+    plan.groups = &pass;
     plan.root.limit = MIN(plan.root.limit * PASS_HITS_MAX, SEARCH_K_MAX);
     TRY(run_round(g, &plan, more));
-    if (!*more || plan.groups.enough == size) {
+    if (!*more || pass.enough == size) {
         return SHOAL_OK;
     }
     g->found_len = 0;
-    plan.groups.enough = size;
+    pass.enough = size;
     return run_round(g, &plan, more);
 }
 

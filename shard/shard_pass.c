@@ -22,6 +22,8 @@
 #define GROWTH 4
 /* A row of a pass costs about as much as so many in a scan of all payloads. */
 #define ROW_COST 16
+/* To judge a row by its id costs as much as to look an id up, or as so many bits of a bitmap. */
+#define BITS_PER_ROW 1024
 /* The pass for groups ends after so many times the hits that they hold. */
 #define GROUPS_DEPTH_MAX 128
 
@@ -52,12 +54,14 @@ bool search__excludes_lazily(struct search *s)
     struct filter_ids candidates;
     const struct filter *f = s->q->filter;
     const double excluded = (double)filter_excluded_ids(f);
-    const double most = fmin((double)s->g->points / ROW_COST, SEARCH_K_MAX);
-    if (s->tries > 0 || excluded == 0 || excluded + first_hits(s) > most ||
-        filter_needs_payload(f) || filter_candidates(f, &candidates)) {
+    const double points = (double)s->g->points;
+    const double hits = first_hits(s);
+    if (s->tries > 0 || excluded == 0 || hits > excluded + (points / BITS_PER_ROW) ||
+        excluded + hits > fmin(points / ROW_COST, SEARCH_K_MAX) || filter_needs_payload(f) ||
+        filter_candidates(f, &candidates)) {
         return false;
     }
-    s->trace.share = (float)(1 - (excluded / (double)s->g->points));
+    s->trace.share = (float)(1 - (excluded / points));
     return true;
 }
 

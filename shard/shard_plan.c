@@ -1,6 +1,7 @@
 /* What a search did, in words for its trace. */
 #include "shard/shard_search.h"
 
+#include <math.h>
 #include <stdio.h>
 
 /* Each adds to the plan's text as much as fits. */
@@ -48,7 +49,7 @@ void search__write_plan(const struct search *s)
     struct shard_plan *p = s->plan;
     p->text[0] = '\0';
     if (search_is_lazy(s)) {
-        p->matched = (uint64_t)((double)s->trace.share * (double)p->matched);
+        p->matched = (uint64_t)llround((double)s->trace.share * (double)p->matched);
     }
     if (s->filtered || search_is_lazy(s)) {
         put_number(p, search_is_lazy(s) ? "filter about " : "filter ", p->matched, " of ");

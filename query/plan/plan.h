@@ -124,8 +124,8 @@ struct query_plan {
     struct query_node root;
     uint32_t offset; /* of the root's points so many are passed over; of a SAMPLE of all, none */
     uint32_t widen;  /* prefetches and candidates are so many times as many; 0: once */
-    struct shard_groups groups;      /* for a root without prefetches (query/groups.h) */
-    struct shared_scan *shared_scan; /* query/batch.h; may be NULL */
+    const struct shard_groups *groups; /* for a root without prefetches; may be NULL */
+    struct shared_scan *shared_scan;   /* query/batch.h; may be NULL */
     struct shard_fetch what;
     bool complete_only;          /* SHOAL_EUNAVAILABLE instead of a partial answer */
     bool with_prefetches;        /* The report gets what each prefetch has found. */

@@ -31,12 +31,12 @@ static struct shard_query query_of(const struct plan_run *run, const struct plan
     q.has_threshold = node->has_threshold;
     q.threshold = node->threshold;
     q.shared_scan = run->plan->shared_scan;
-    q.groups = run->plan->groups;
-    /* Each excluded point may take a group, or a place in one. */
-    const uint32_t spare = q.groups.key.len > 0 ? (uint32_t)run->excluded_len : 0;
-    q.groups.limit += spare;
-    q.groups.size += spare;
-    q.groups.enough += spare;
+    if (run->plan->groups != NULL) { /* An excluded point may take a group, or a place in one. */
+        q.groups = *run->plan->groups;
+        q.groups.limit += (uint32_t)run->excluded_len;
+        q.groups.size += (uint32_t)run->excluded_len;
+        q.groups.enough += (uint32_t)run->excluded_len;
+    }
     return q;
 }
 

@@ -316,9 +316,8 @@ enum shoal_err segment__space_encode(struct space_build *s, struct packed vector
         }
         packed_open(vectors, space->rows, space->index.distance, block.floats);
     }
-    rc = index_encode_spilled(&space->index, s->spill,
-                              block.floats != NULL ? block.floats : vectors.at, space->rows,
-                              s->b->cancel, &s->built.codes, &s->built.codes_len, why);
+    rc = index_encode(&space->index, s->spill, block.floats != NULL ? block.floats : vectors.at,
+                      space->rows, s->b->cancel, &s->built.codes, &s->built.codes_len, why);
     float_block_close(&block);
     return rc;
 }

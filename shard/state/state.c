@@ -546,26 +546,10 @@ enum shoal_err state_payload_get(const struct state *s, struct store_txn *txn,
     return rc;
 }
 
-/* The opened values of the keys; NULL for the data of those that are absent. */
-static enum shoal_err get_many(const struct state *s, struct store_txn *txn, enum state_table t,
-                               const struct slice *keys, size_t len, struct slice *values,
-                               struct errbuf *why)
-{
-    enum shoal_err rc = store_get_many(txn, s->tables[t], keys, len, values);
-    if (rc != SHOAL_OK) {
-        return err_set(why, rc, "state.mdb: %s cannot be read: %s", names[t], err_text(rc));
-    }
-    for (size_t i = 0; i < len && rc == SHOAL_OK; i++) {
-        if (values[i].data != NULL) {
-            rc = state__open(t, keys[i], values[i], &values[i], why);
-        }
-    }
-    return rc;
-}
-
-static enum shoal_err get_batch(const struct state *s, struct store_txn *txn,
-                                enum state_table table, const struct state_batch *b,
-                                struct slice *values, struct errbuf *why)
+/* The opened values of the batch's points; NULL for the data of those that are absent. */
+static enum shoal_err get_batch(const struct state *s, struct store_txn *txn, enum state_table t,
+                                const struct state_batch *b, struct slice *values,
+                                struct errbuf *why)
 {
     uint8_t bytes[STATE_BATCH_MAX][POINT_ID_KEY_MAX];
     struct slice keys[STATE_BATCH_MAX] = { 0 };
@@ -573,7 +557,15 @@ static enum shoal_err get_batch(const struct state *s, struct store_txn *txn,
     for (size_t i = 0; i < b->len; i++) {
         keys[i] = slice_make(bytes[i], point_id_key(&b->seen[i].id, bytes[i]));
     }
-    return get_many(s, txn, table, keys, b->len, values, why);
+    const enum shoal_err rc = store_get_many(txn, s->tables[t], keys, b->len, values);
+    if (rc != SHOAL_OK) {
+        return err_set(why, rc, "state.mdb: %s cannot be read: %s", names[t], err_text(rc));
+    }
+    for (size_t i = 0; i < b->len; i++) {
+        TRY(values[i].data != NULL ? state__open(t, keys[i], values[i], &values[i], why)
+                                   : SHOAL_OK);
+    }
+    return SHOAL_OK;
 }
 
 enum shoal_err state_batch_get(const struct state *s, struct store_txn *txn, struct state_batch *b,

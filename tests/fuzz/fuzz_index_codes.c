@@ -12,6 +12,7 @@
 #include "base/mem.h"
 #include "index/format.h"
 #include "index/scan.h"
+#include "index/spill.h"
 
 #include <math.h>
 #include <stdint.h>
@@ -47,7 +48,7 @@ static char *encode(const struct index_config *config, const float *vectors, con
                     size_t len, size_t *len_out)
 {
     char *codes = NULL;
-    require(index_encode(config, vectors, ROWS, NULL, &codes, len_out, NULL) == SHOAL_OK);
+    require(index_encode(config, NULL, vectors, ROWS, NULL, &codes, len_out, NULL) == SHOAL_OK);
     char *copy = copy_of(codes, *len_out);
     mem_free(codes);
     size_t room = *len_out - FORMAT_HEADER_LEN;

@@ -7,6 +7,7 @@
 #include <cmocka.h>
 
 #include "index/format.h"
+#include "index/spill.h"
 #include "tests/index/vectors.h"
 
 static const enum index_kind kinds[] = { INDEX_FLAT, INDEX_HNSW, INDEX_IVF_FLAT };
@@ -362,11 +363,11 @@ static void test_unknown_codecs_are_refused(void **state)
     assert_non_null(strstr(why.text, "codec"));
     char *codes = (char *)v;
     size_t len = 7;
-    assert_int_equal(index_encode(&config, v, 50, NULL, &codes, &len, NULL), SHOAL_EINVAL);
+    assert_int_equal(index_encode(&config, NULL, v, 50, NULL, &codes, &len, NULL), SHOAL_EINVAL);
     assert_null(codes);
     assert_int_equal(len, 0);
     config.codec = INDEX_CODEC_NONE;
-    assert_int_equal(index_encode(&config, v, 50, NULL, &codes, &len, NULL), SHOAL_EINVAL);
+    assert_int_equal(index_encode(&config, NULL, v, 50, NULL, &codes, &len, NULL), SHOAL_EINVAL);
     struct test_index t;
     test_index_init(&t, &config, v, 50);
     assert_int_equal(index_add_codes(t.index, &config, slice_make("", 0), NULL), SHOAL_EINVAL);
@@ -386,7 +387,7 @@ static void test_encoding_alone_gives_the_same_codes(void **state)
         test_index_init(&t, &config, v, ROWS);
         char *codes = NULL;
         size_t len = 0;
-        assert_int_equal(index_encode(&config, t.vectors, ROWS, NULL, &codes, &len, NULL),
+        assert_int_equal(index_encode(&config, NULL, t.vectors, ROWS, NULL, &codes, &len, NULL),
                          SHOAL_OK);
         assert_int_equal(len, t.built.codes_len);
         assert_memory_equal(codes, t.built.codes, len);

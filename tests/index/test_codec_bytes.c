@@ -8,6 +8,7 @@
 #include <cmocka.h>
 
 #include "index/format.h"
+#include "index/spill.h"
 #include "tests/index/vectors.h"
 
 #define DIM 9
@@ -149,7 +150,8 @@ static void test_codes_of_another_shape_are_refused(void **state)
             rows = change == 2 ? ROWS - 1 : rows;
             char *codes = NULL;
             size_t len = 0;
-            assert_int_equal(index_encode(&other, f->v, rows, NULL, &codes, &len, NULL), SHOAL_OK);
+            assert_int_equal(index_encode(&other, NULL, f->v, rows, NULL, &codes, &len, NULL),
+                             SHOAL_OK);
             struct index *ix = open_plain(t);
             check_refused(t, ix, slice_make(codes, len));
             index_close(ix);
@@ -254,7 +256,7 @@ static void test_each_failed_allocation_is_survived(void **state)
             size_t len = 0;
             fault.count = 0;
             mem_hook_set(&hook);
-            encode_rc = index_encode(&t->config, f->v, ROWS, NULL, &codes, &len, NULL);
+            encode_rc = index_encode(&t->config, NULL, f->v, ROWS, NULL, &codes, &len, NULL);
             mem_hook_set(NULL);
             assert_true(encode_rc == SHOAL_OK || codes == NULL);
             mem_free(codes);
@@ -279,8 +281,9 @@ static void test_encoding_stops_when_cancelled(void **state)
         atomic_bool cancel = true;
         char *codes = NULL;
         size_t len = 0;
-        assert_int_equal(index_encode(&f->t[i].config, f->v, ROWS, &cancel, &codes, &len, NULL),
-                         SHOAL_ECANCELED);
+        assert_int_equal(
+            index_encode(&f->t[i].config, NULL, f->v, ROWS, &cancel, &codes, &len, NULL),
+            SHOAL_ECANCELED);
         assert_null(codes);
     }
 }

@@ -11,6 +11,7 @@
 #include <cmocka.h>
 
 #include "index/format.h"
+#include "index/spill.h"
 #include "tests/index/vectors.h"
 
 #define ROWS ((size_t)640)
@@ -43,7 +44,8 @@ static void open_earlier(struct test_index *t, unsigned version)
                                 &t->index, NULL),
                      SHOAL_OK);
     assert_int_equal(
-        index_encode(&t->config, t->vectors, ROWS, NULL, &b->codes, &b->codes_len, NULL), SHOAL_OK);
+        index_encode(&t->config, NULL, t->vectors, ROWS, NULL, &b->codes, &b->codes_len, NULL),
+        SHOAL_OK);
     assert_int_equal(
         index_add_codes(t->index, &t->config, slice_make(b->codes, b->codes_len), NULL), SHOAL_OK);
 }

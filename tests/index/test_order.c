@@ -8,6 +8,7 @@
 #include <cmocka.h>
 
 #include "index/ivf/ivf_order.h"
+#include "index/spill.h"
 #include "tests/index/vectors.h"
 
 #include <sys/mman.h>
@@ -55,7 +56,7 @@ static void build_in(struct test_index *t, uint32_t version, const float *vector
     assert_int_equal(index_open(&t->config, t->vectors, t->rows, bytes_of(t), &t->index, NULL),
                      SHOAL_OK);
     assert_int_equal(
-        index_encode(&t->config, t->vectors, t->rows, NULL, &b->codes, &b->codes_len, NULL),
+        index_encode(&t->config, NULL, t->vectors, t->rows, NULL, &b->codes, &b->codes_len, NULL),
         SHOAL_OK);
     assert_int_equal(
         index_add_codes(t->index, &t->config, slice_make(b->codes, b->codes_len), NULL), SHOAL_OK);
