@@ -5,17 +5,15 @@ with the kernels for AVX2; the peers keep their best.
 The plot is dimensions.svg. Of two sets with the same components it shows the later one.
 """
 
-from pathlib import Path
 from typing import Any
 
-from common import ratio_text, ratios, say, spread
+from common import K, ratio_text, ratios, say, spread
 from contender import take_turns
 from data import Data
-from part_questions import opened
+from part_questions import AVX2, opened, start_avx2
 from part_search import TARGETS, Search
 from part_sizes import OURS, Curves, plot, write_truth
 
-AVX2 = "shoal-avx2"
 PEERS = ("symqg", "svs", "lorann", "scann", "faiss-ivfpqfs")
 # The searches a second of each round, by target and contender.
 Speeds = dict[float, dict[str, list[float]]]
@@ -25,12 +23,7 @@ def start(search: Search) -> None:
     """Shoal comes last, so that no peer's build pushes its files out of memory."""
     search.start(PEERS)
     search.start((OURS,))
-    ours = search.contenders[-1]
-    chosen = ours.line("chosen")
-    if chosen and "avx512bw" in Path("/proc/cpuinfo").read_text():
-        search.contenders.append(search.index(
-            AVX2, "--kind", chosen["kind"], "--codec", "auto", "--no-avx512",
-            settings=ours.settings, stored=f"{search.stored}-defaults").start())
+    start_avx2(search, search.contenders[-1], K)
 
 
 def measure(bench: Any, data: Data) -> Speeds:

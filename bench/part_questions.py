@@ -1,9 +1,9 @@
-"""Questions against passages (definitions.py, reviews.py, manuals.py), for 10 hits and for 100.
+"""Questions against passages (definitions.py, reviews.py, manuals.py, clues.py): 10 hits and 100.
 
 A server is asked without any setting: first while it knows only its stored rows, and again after
 its effort has followed the live recall for a while. It samples one half of the queries meanwhile,
 and is judged by the other. Then Shoal's default index and the peers take turns in process, as in
-part_search.py.
+part_search.py. With AVX-512, Shoal also searches with the kernels for AVX2; peers keep their best.
 """
 
 import random
@@ -14,6 +14,7 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
+import clues
 import data as sets
 import definitions
 import manuals
@@ -21,16 +22,15 @@ import mpnet
 import numpy as np
 import reviews
 from common import ratio_text, ratios, run_lines, say, spread
-from contender import NotReady, take_turns
+from contender import Contender, NotReady, take_turns
 from data import Data
 from part_search import OPTIONAL_PEERS, Search
 from part_sizes import QUERIES_AT_ONCE, ROUNDING
 
 from server import Server
 
-KS = (10, 100)
 TARGET = 0.95
-OURS = "shoal-defaults"
+OURS, AVX2 = "shoal-defaults", "shoal-avx2"
 PEERS = ("symqg", "glass", "ngt-qg", "faiss-hnsw", "faiss-ivfpqfs")
 # A server samples one search a second at most, so more would teach it nothing.
 SEARCHES_A_SECOND = 20
@@ -46,6 +46,11 @@ def opened(bench: Any, name: str) -> Data:
             raise SystemExit("the set reviews needs --subjqa")
         rows = bench.args.review_rows
         reviews.make(bench.args.subjqa, folder, rows)
+    elif name == "clues":
+        if not bench.args.clues or not (bench.args.clues / "base.f32").exists():
+            raise SystemExit("the set clues needs --clues, a folder that bench/clues.py has filled")
+        return sets.opened(name, bench.args.clues, clues.DIM, bench.work, bench.args.rows,
+                           bench.args.queries)
     else:
         found: Data = bench.data(name)
         return found
@@ -93,9 +98,17 @@ def measure_defaults(bench: Any, data: Data, judged: dict[int, Data], live: np.n
         while time.monotonic() < end:
             server.call("POST", f"/collections/{data.name}/points/query",
                         {"query": live[draw.randrange(len(live))].tolist(),
-                         "limit": draw.choice(KS)})
+                         "limit": draw.choice(list(judged))})
             time.sleep(1 / SEARCHES_A_SECOND)
         report_defaults(bench, server, judged, "settled")
+
+
+def start_avx2(search: Search, ours: Contender, k: int) -> None:
+    chosen = ours.line("chosen")
+    if chosen and "avx512bw" in Path("/proc/cpuinfo").read_text():
+        search.contenders.append(search.index(
+            AVX2, "--kind", chosen["kind"], "--codec", "auto", "--no-avx512", "--k", k,
+            settings=ours.settings, stored=f"{search.stored}-defaults").start())
 
 
 def start(search: Search, k: int) -> None:
@@ -111,6 +124,10 @@ def start(search: Search, k: int) -> None:
             if c.name not in OPTIONAL_PEERS:
                 raise
             say(f"{c.name:15} left out: {why}")
+            continue
+        search.say_start(c)
+        if c.name == OURS:
+            start_avx2(search, c, k)
 
 
 def measure_speed(bench: Any, data: Data, k: int) -> None:
@@ -130,11 +147,13 @@ def measure_speed(bench: Any, data: Data, k: int) -> None:
             continue
         speeds[c.name] = [c.at(TARGET, settings, passes, "cpu_qps") for passes in rounds[c.name]]
         qps = spread(speeds[c.name])["median"]
-        ratio = ratios(speeds[OURS], speeds[c.name]) if c.name != OURS and OURS in speeds else None
+        to_it = {ours: ratios(speeds[ours], speeds[c.name]) for ours in (OURS, AVX2)
+                 if ours in speeds and c.name in PEERS}
         bench.keep("questions", set=data.name, rows=data.rows, k=k, engine=c.name, cpu_qps=qps,
-                   settings=settings, shoal_to_it=ratio)
+                   settings=settings, shoal_to_it=to_it.get(OURS), avx2_to_it=to_it.get(AVX2))
         at = " to ".join(f"{s} ({c.first(s)['recall']:.3f})" for s in settings)
-        say(f"  {c.name:15} {qps:7.0f} at {at}" + (f"; Shoal {ratio_text(ratio)}" if ratio else ""))
+        say(f"  {c.name:15} {qps:7.0f} at {at}"
+            + "".join(f"; {ours} {ratio_text(ratio)}" for ours, ratio in to_it.items()))
 
 
 def run(bench: Any) -> None:
@@ -142,7 +161,8 @@ def run(bench: Any) -> None:
         data = opened(bench, name)
         say(f"\n== {name}: {data.rows} x {data.dim}, {data.queries} queries")
         queries = data.asked()
-        judged = {k: with_truth(data, queries[::2], k, bench.work / f"{name}-k{k}") for k in KS}
+        judged = {k: with_truth(data, queries[::2], k, bench.work / f"{name}-k{k}")
+                  for k in map(int, bench.args.question_hits.split(","))}
         measure_defaults(bench, data, judged, queries[1::2])
-        for k in KS:
-            measure_speed(bench, judged[k], k)
+        for k, own in judged.items():
+            measure_speed(bench, own, k)

@@ -207,6 +207,9 @@ def parse() -> argparse.Namespace:
     parser.add_argument("--peer-folder", type=Path, metavar="DIR",
                         help="keeps SymphonyQG's indexes there, for the next run")
     parser.add_argument("--question-sets", default="definitions", help="of questions")
+    parser.add_argument("--question-hits", default="10,100", help="of questions")
+    parser.add_argument("--clues", type=Path, metavar="DIR",
+                        help="a folder that clues.py has filled, for the set clues")
     parser.add_argument("--question-rows", type=int, default=20000,
                         help="of the sets definitions and manuals; a core embeds 70 a second, once")
     parser.add_argument("--question-seconds", type=int, default=300,
