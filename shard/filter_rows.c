@@ -6,6 +6,8 @@
 #include "shard/filter/filter_lookup.h"
 #include "shard/shard_view.h"
 
+#include <sys/param.h>
+
 /* Points between two looks at the clock. A work meter looks sooner where points are costly. */
 #define DEADLINE_POINTS 512
 /* One point by its id costs as much as so many in a walk. */
@@ -30,6 +32,9 @@ struct evaluation {
     uint64_t step;           /* mean distance between the rows of a sample; 0: all are asked */
     uint64_t skip;           /* rows before the next one of the sample */
     struct rand_seeded rand; /* of the sample */
+    /* A long view has a map of its own, whose page faults would cost more than a sample. So that is
+     * taken in a short one, and if it fails, all is done again in a long one. */
+    enum { VIEW_ANY, VIEW_SHORT, VIEW_TOO_SHORT } view_kind;
 };
 
 static enum shoal_err look_at_clock(struct evaluation *e, struct errbuf *why)
@@ -230,10 +235,9 @@ static enum shoal_err ask_sample(struct evaluation *e, const struct rows *maybe,
                                  struct errbuf *why)
 {
     const uint64_t wanted = e->forms->sample_matches;
-    const uint64_t most = open / SAMPLE_SHARE < e->forms->sample_max ? open / SAMPLE_SHARE
-                                                                     : e->forms->sample_max;
+    const uint64_t most = MIN(MIN(open / SAMPLE_SHARE, e->forms->sample_max), SHARD_LONG_POINTS);
     struct row_set rows;
-    if (wanted == 0 || wanted > most) {
+    if (wanted == 0 || wanted > most || e->view_kind == VIEW_TOO_SHORT) {
         return SHOAL_OK;
     }
     enum shoal_err rc = row_set_init(&rows, e->g, why);
@@ -276,7 +280,9 @@ static enum shoal_err ask_open(struct evaluation *e, struct arena *arena,
     }
     row_set_fill(&open, e->g, &between);
     rc = ask_sample(e, &found->maybe, open.len, why);
-    if (rc == SHOAL_OK && open.len > 0 && e->trace->share == 0) {
+    if (e->view_kind == VIEW_SHORT && open.len >= SHARD_LONG_POINTS && e->trace->share == 0) {
+        e->view_kind = VIEW_TOO_SHORT;
+    } else if (rc == SHOAL_OK && open.len > 0 && e->trace->share == 0) {
         rc = open.len > e->g->points / WALK_COST ? ask_many(e, &open, why) : ask_few(e, &open, why);
     }
     row_set_release(&open);
@@ -292,7 +298,9 @@ static enum shoal_err ask_state(struct evaluation *e, struct generation **g, str
     struct shard_view v;
     struct arena arena;
     struct filter_found found;
-    enum shoal_err rc = shard__view_begin_filtered(e->shard, e->filter, &v, why);
+    enum shoal_err rc = e->view_kind == VIEW_SHORT
+                            ? shard__view_begin(e->shard, &v, why)
+                            : shard__view_begin_filtered(e->shard, e->filter, &v, why);
     if (rc != SHOAL_OK) {
         return rc;
     }
@@ -363,7 +371,14 @@ enum shoal_err filter_rows(struct shard *s, const struct filter *f,
         .until_look = DEADLINE_POINTS,
     };
     const bool by_state = filter_needs_payload(f) || names_few_ids(f, *g);
+    if (e.forms->sample_matches > 0 && filter_weight(f) <= SHARD_LONG_WEIGHT) {
+        e.view_kind = VIEW_SHORT;
+    }
     enum shoal_err rc = by_state ? ask_state(&e, g, why) : ask_ids(&e, why);
+    if (rc == SHOAL_OK && e.view_kind == VIEW_TOO_SHORT) {
+        row_set_release(out);
+        rc = ask_state(&e, g, why);
+    }
     if (rc != SHOAL_OK) {
         row_set_release(out);
     }

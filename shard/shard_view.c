@@ -11,10 +11,6 @@
 /* Attempts before writers are kept out. Nearly all views miss the short moment between a commit and
  * the publication of its generation. */
 #define VIEW_TRIES 4
-/* To read the payloads of as many takes 30 ms. */
-#define LONG_POINTS 100000u
-/* A heavier filter may take long over few points, too. */
-#define LONG_WEIGHT 256u
 
 /* --- calls ------------------------------------------------------------------------------------ */
 
@@ -184,11 +180,12 @@ enum shoal_err shard__view_begin_filtered(struct shard *s, const struct filter *
                                           struct shard_view *v, struct errbuf *why)
 {
     bool is_long = false;
-    if (filter_weight(f) > LONG_WEIGHT) {
+    if (filter_weight(f) > SHARD_LONG_WEIGHT) {
         return shard__view_begin_long(s, v, why);
     }
     enum shoal_err rc = shard__view_begin(s, v, why);
-    if (rc != SHOAL_OK || f == NULL || v->g->points < LONG_POINTS || !filter_needs_payload(f)) {
+    if (rc != SHOAL_OK || f == NULL || v->g->points < SHARD_LONG_POINTS ||
+        !filter_needs_payload(f)) {
         return rc;
     }
     rc = asks_payloads(v, f, &is_long, why);

@@ -66,6 +66,11 @@ float shard__effort_factor(const struct shard *s, const struct shard_query *q);
 
 /* --- views ------------------------------------------------------------------------------------ */
 
+/* From so many payloads on, a read takes a long view. */
+#define SHARD_LONG_POINTS 100000u
+/* A heavier filter may take long over few points, too. */
+#define SHARD_LONG_WEIGHT 256u
+
 struct shard_view {
     struct generation *g;
     struct store_txn *txn; /* of `state` */

@@ -256,7 +256,7 @@ static void test_a_count_is_estimated_only_where_many_payloads_match(void **stat
     uint64_t exact = 0;
     uint64_t estimate = 0;
     rand_seeded_init(&rand, test_seed());
-    for (uint32_t i = 1; i <= 4; i++) {
+    for (uint32_t i = 1; i <= 8; i++) { /* A scan of so many takes a long view. */
         upsert(r, &rand.source, 2 * POINTS * i, POINTS);
     }
     assert_int_equal(shard_count(r->shard, below("", "turn", 1), &exact, NULL), SHOAL_OK);
