@@ -43,7 +43,7 @@ def without_nearest(order: NDArray[Any]) -> tuple[Json, list[int]]:
 
 def grouped(payloads: list[Json]) -> Kind:
     def make(order: NDArray[Any]) -> tuple[Json, list[int]]:
-        groups = defaultdict(list)
+        groups: dict[str, list[int]] = defaultdict(list)
         for row in order.tolist():
             if len(groups) < K or payloads[row]["category"] in groups:
                 groups[payloads[row]["category"]].append(row)

@@ -2,7 +2,10 @@
  * shard has found enough. The rules for keys are those of query/groups.h.
  *
  * A row is rejected if all its groups have enough better rows. A shard that has all points also
- * rejects the rows of groups that are not among the best. Keys are known by their 64-bit hashes. */
+ * rejects the rows of groups that are worse than the best ones. Keys are known by their hashes.
+ *
+ * If the key has an index, the pass only finds the groups. The coordinator then fills them by a
+ * filter, which is cheap wherever their rows lie. */
 #include "base/array.h"
 #include "base/json/json_skim.h"
 #include "shard/shard_search.h"
@@ -18,17 +21,26 @@ struct group_count {
 struct keying {
     struct search_groups *g;
     const struct shard_groups *q;
+    float score;
     bool is_accepted;
     enum shoal_err rc;
 };
 
-enum shoal_err search__groups_begin(struct search *s, struct errbuf *why)
+enum shoal_err search__groups_begin(struct search *s, struct store_txn *txn, struct errbuf *why)
 {
     struct search_groups *g = &s->pass.groups;
+    const struct shard_view view = { .txn = txn, .state = shard__state(s->shard) };
+    struct field f;
     arena_release(&g->arena);
     *g = (struct search_groups){ .places.arena = &g->arena };
     arena_init(&g->arena, BYTES_MAX);
-    return json_path_parse(s->q->groups.key, &g->arena, &g->path, why);
+    TRY(json_path_parse(s->q->groups.key, &g->arena, &g->path, why));
+    const enum shoal_err rc = shard__field(&view, s->q->groups.key, &g->arena, &f, why);
+    if (rc == SHOAL_OK && (f.type == FIELD_KEYWORD || f.type == FIELD_UUID ||
+                           (f.type == FIELD_INTEGER && f.lookup))) {
+        s->pass.q.groups.enough = 1;
+    }
+    return rc == SHOAL_ENOTFOUND ? SHOAL_OK : rc;
 }
 
 static bool check_key(void *arg, struct json_value v)
@@ -48,9 +60,10 @@ static size_t find_group(struct keying *k, uint64_t hash)
             return c.position;
         }
     }
-    if (k->q->has_all_points && g->len >= k->q->limit) {
+    if (k->q->has_all_points && g->len >= k->q->limit && k->score != g->last_score) {
         return SIZE_MAX;
     }
+    g->last_score = k->score;
     const struct group_count count = { .hash = hash };
     if (hash_map_reserve(&g->places, 1) != SHOAL_OK ||
         ARRAY_PUSH(&g->arena, g->counts, g->len, &g->cap, count) != SHOAL_OK) {
@@ -76,11 +89,11 @@ static bool count_key(void *arg, struct json_value v)
     return k->rc == SHOAL_OK;
 }
 
-enum shoal_err search__groups_judge(struct search *s, struct slice payload, bool *is_accepted,
-                                    struct errbuf *why)
+enum shoal_err search__groups_judge(struct search *s, struct slice payload, float score,
+                                    bool *is_accepted, struct errbuf *why)
 {
     struct search_groups *g = &s->pass.groups;
-    struct keying k = { .g = g, .q = &s->q->groups };
+    struct keying k = { .g = g, .q = &s->q->groups, .score = score };
     SCOPED(json_free) struct json_doc *doc = NULL;
     bool has_keys = false;
     *is_accepted = false;

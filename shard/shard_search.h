@@ -38,8 +38,9 @@ struct search_groups {
     struct hash_map places;     /* in `counts`, by key */
     struct group_count *counts; /* by their best rows */
     size_t len, cap;
-    uint32_t rows; /* that were judged */
-    uint64_t held; /* rows of the best groups, up to enough of each */
+    float last_score; /* of the last group. The coordinator breaks ties, so these all count. */
+    uint32_t rows;    /* that were judged */
+    uint64_t held;    /* rows of the best groups, up to enough of each */
 };
 
 struct search_pass {
@@ -170,9 +171,11 @@ uint32_t search__widen_effort(const struct search *s, uint32_t effort, uint32_t 
 /* --- shard_groups.c --------------------------------------------------------------------------- */
 
 /* Before the rows of a step are judged, best first. SHOAL_EPARSE: the key is no path. */
-SHOAL_MUST_CHECK enum shoal_err search__groups_begin(struct search *s, struct errbuf *why);
+SHOAL_MUST_CHECK enum shoal_err search__groups_begin(struct search *s, struct store_txn *txn,
+                                                     struct errbuf *why);
 SHOAL_MUST_CHECK enum shoal_err search__groups_judge(struct search *s, struct slice payload,
-                                                     bool *is_accepted, struct errbuf *why);
+                                                     float score, bool *is_accepted,
+                                                     struct errbuf *why);
 
 /* --- shared_scan.c ---------------------------------------------------------------------------- */
 

@@ -151,18 +151,19 @@ static size_t drop_rejected(struct search *s, size_t len)
 }
 
 static enum shoal_err judge_row(struct search *s, const struct filter_bound *filter,
-                                const struct row_place *place, const struct state_seen *seen,
+                                const struct scan_hit *hit, const struct state_seen *seen,
                                 bool *is_accepted, struct errbuf *why)
 {
     *is_accepted = true;
     if (search_is_lazy(s)) {
         struct vectors vectors;
-        generation_vectors(s->g, place, &vectors);
+        const struct row_place place = place_of(hit->row);
+        generation_vectors(s->g, &place, &vectors);
         const struct filter_point point = { seen->id, &s->g->schema, vectors_spaces(&vectors) };
         TRY(shard__matches(filter, &point, seen->payload, is_accepted, why));
     }
     return *is_accepted && search_has_groups(s)
-               ? search__groups_judge(s, seen->payload, is_accepted, why)
+               ? search__groups_judge(s, seen->payload, hit->score, is_accepted, why)
                : SHOAL_OK;
 }
 
@@ -179,7 +180,7 @@ enum shoal_err search__judge(struct search *s, size_t len, size_t *accepted, str
     read_winners_ahead(s, len);
     TRY(store_read_begin(state_store(state), &txn, why));
     TRY(search_is_lazy(s) ? filter_bind(s->q->filter, state, txn, &arena, &filter, why) : SHOAL_OK);
-    TRY(search_has_groups(s) ? search__groups_begin(s, why) : SHOAL_OK);
+    TRY(search_has_groups(s) ? search__groups_begin(s, txn, why) : SHOAL_OK);
     struct state_batch batch;
     for (size_t i = 0; i < len && !search__has_enough(s, *accepted); i++) {
         if (i % STATE_BATCH_MAX == 0) {
@@ -188,7 +189,8 @@ enum shoal_err search__judge(struct search *s, size_t len, size_t *accepted, str
         }
         const struct row_place place = place_of(s->top.hits[i].row);
         bool is_accepted = false;
-        TRY(judge_row(s, &filter, &place, &batch.seen[i % STATE_BATCH_MAX], &is_accepted, why));
+        TRY(judge_row(s, &filter, &s->top.hits[i], &batch.seen[i % STATE_BATCH_MAX], &is_accepted,
+                      why));
         s->trace.asked += reads_payloads;
         if (is_accepted) {
             s->top.hits[(*accepted)++] = s->top.hits[i];

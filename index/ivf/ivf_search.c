@@ -97,6 +97,23 @@ struct probing {
     float first_key; /* of the nearest centroid */
 };
 
+/* After a list; `read` of the rows that were passed are allowed. */
+static void note_lacking(struct probing *p, size_t read)
+{
+    if (p->q->filter != NULL) {
+        const double share = (double)p->q->filter->allowed_len / (double)p->ivf->rows;
+        const double by_chance = DEVIATIONS_BY_CHANCE * sqrt(p->passed * share * (1 - share));
+        p->lacking = fmax(p->lacking, p->passed * share - (double)read - by_chance);
+    }
+}
+
+/* Whether a search without sketches goes on after so many lists and allowed rows. */
+static bool reads_on(struct probing *p, size_t lists, size_t read)
+{
+    note_lacking(p, read);
+    return lists < p->lists || read < p->rows || (double)read < p->lacking * ROWS_PER_HIT;
+}
+
 /* --- every row -------------------------------------------------------------------------------- */
 
 /* Feeds the allowed rows of a list and returns how many there were. */
@@ -129,6 +146,7 @@ static size_t scan_places(struct probing *p, uint32_t number)
             : (struct ivf_places){ .first = own.begin, .own_len = own_len, .len = own_len };
     uint32_t ids[KEYS_BLOCK];
     size_t allowed = 0;
+    p->passed += places.len;
     for (uint32_t at = 0; at < places.len;) {
         size_t len = 0;
         for (; at < places.len && len < KEYS_BLOCK; at++) {
@@ -149,7 +167,7 @@ static void probe_unmet(struct probing *p)
     list_order_init(&p->order, p->ivf, p->space, NULL, p->room);
     struct near next;
     size_t read = 0;
-    for (size_t at = 0; at < p->lists || read < p->rows || p->best->len < p->q->k; at++) {
+    for (size_t at = 0; reads_on(p, at, read) || p->best->len < p->q->k; at++) {
         if (!list_order_next(&p->order, &next)) {
             break;
         }
@@ -164,13 +182,14 @@ static void probe(struct probing *p)
     const size_t rows = p->space->rows->rows;
     struct near next;
     bool has_next = list_order_next(&p->order, &next);
-    for (size_t at = 0, read = 0; has_next && (at < p->lists || read < p->rows); at++) {
+    for (size_t at = 0, read = 0; has_next && reads_on(p, at, read); at++) {
         const struct ivf_list list = ivf_list_of(begins, rows, next.row);
         has_next = list_order_next(&p->order, &next);
         if (has_next) {
             const struct ivf_list after = ivf_list_of(begins, rows, next.row);
             space_prefetch(p->space, after.begin, after.end);
         }
+        p->passed += list.end - list.begin;
         read += scan_list(p, list);
     }
 }
@@ -217,13 +236,6 @@ static bool wants(const struct probing *p, const struct ivf_sift *sift, size_t a
     return at < p->lists || (double)read < p->lacking * ROWS_PER_HIT ||
            (must_settle && !p->is_settled) || (sift->passed_len < p->q->k && !p->q->has_worst) ||
            (float)read * weight_before(p, list->key, sift->bound) < rows_wanted(p, sift);
-}
-
-static void note_lacking(struct probing *p, double passed, size_t read)
-{
-    const double share = (double)p->q->filter->allowed_len / (double)p->ivf->rows;
-    const double by_chance = DEVIATIONS_BY_CHANCE * sqrt(passed * share * (1 - share));
-    p->lacking = fmax(p->lacking, passed * share - (double)read - by_chance);
 }
 
 static void note_gains(struct probing *p, const struct ivf_sift *sift, size_t read)
@@ -273,10 +285,8 @@ static bool sift_lists(struct probing *p, struct ivf_sift *sift)
                              wants(p, sift, at + 1, &next, read + ivf_sift_len(sift, &list));
         read += ivf_sift_list(sift, &list, goes_on ? &next : NULL);
         note_gains(p, sift, read);
-        if (p->q->filter != NULL) {
-            note_lacking(p, p->passed, read);
-            sift->query.errors_away = p->lacking > 0 ? errors_away : sift->query.errors_away;
-        }
+        note_lacking(p, read);
+        sift->query.errors_away = p->lacking > 0 ? errors_away : sift->query.errors_away;
     }
     return true;
 }

@@ -172,6 +172,19 @@ def test_groups_of_several_keys_and_of_an_example_equal_a_scan(nodes, points, sh
             (name, hits[:size]) for name, hits in list(truth.items())[:5]]
 
 
+def test_groups_that_tie_for_the_last_place_are_full(nodes):
+    path = "/collections/ties"
+    ok(nodes[0], "PUT", path, {"vectors": {"size": 1, "distance": "Euclid"}, "shard_number": 1})
+    keys = [[n % 10, n * 7 // 3 % 10] if n % 2 else [n % 10] for n in range(100)]
+    ok(nodes[0], "PUT", f"{path}/points?wait=true", {"points": [
+        {"id": n, "vector": [n], "payload": {"g": own}} for n, own in enumerate(keys)]})
+    for query in (4.1, 4.5, 7.2):
+        groups = ok(nodes[0], "POST", f"{path}/points/query/groups", {
+            "query": [query], "group_by": "g", "limit": 2, "group_size": 30})["groups"]
+        assert [len(g["hits"]) for g in groups] == [
+            sum(g["id"] in own for own in keys) for g in groups]
+
+
 @pytest.mark.usefixtures("points")
 def test_exact_searches_of_a_batch_share_a_scan_and_find_what_they_find_alone(nodes):
     r = random.Random(SEED + 7)

@@ -222,6 +222,40 @@ static void test_excluded_ids_are_passed_over(void **state)
     }
 }
 
+/* So many are looked up at once, and the index must get past them. */
+static void test_lists_find_what_lies_behind_many_excluded_ids(void **state)
+{
+    enum { NEAREST = 1500 };
+    static struct shard_hit nearest[NEAREST + K];
+    static struct point_id ids[NEAREST];
+    struct rig *r = *state;
+    struct rand_seeded rand;
+    size_t found = 0;
+    rand_seeded_init(&rand, test_seed());
+    for (int question = 0; question < K; question++) {
+        float vector[DIM];
+        struct shard_query q = { .vector = vector, .k = NEAREST + K, .params.exact = true };
+        struct shard_plan plan;
+        SCOPED(arena_release) struct arena arena;
+        const struct filter *listed = NULL;
+        size_t len = 0;
+        arena_init(&arena, FILTER_BYTES_MAX);
+        test_vector(&rand.source, DISTANCE_EUCLID, DIM, vector);
+        assert_int_equal(shard_search(r->shard, &q, nearest, &len, &plan, NULL), SHOAL_OK);
+        for (size_t i = 0; i < NEAREST; i++) {
+            ids[i] = nearest[i].id;
+        }
+        assert_int_equal(filter_has_id(ids, NEAREST, &arena, &listed), SHOAL_OK);
+        assert_int_equal(filter_none(&listed, 1, &arena, &q.filter), SHOAL_OK);
+        q.params.exact = false;
+        const struct result got = ask(r, q);
+        for (size_t i = 0; i < got.len; i++) {
+            found += got.hits[i].score <= nearest[NEAREST + K - 1].score;
+        }
+    }
+    assert_true(found >= 95);
+}
+
 static void test_a_pass_gives_only_the_hits_of_the_best_groups_and_ends(void **state)
 {
     const float vector[DIM] = { 0 };
@@ -234,6 +268,9 @@ static void test_a_pass_gives_only_the_hits_of_the_best_groups_and_ends(void **s
     got = ask(*state, q);
     assert_int_equal(got.len, 6);
     assert_true(got.plan.is_cut && payloads_read(&got.plan) < 400);
+    q.groups = (struct shard_groups){ SLICE_LIT("indexed.n"), 3, 3, 3, true };
+    got = ask(*state, q); /* An index fills them. */
+    assert_true(got.plan.is_cut && payloads_read(&got.plan) < 6);
 }
 
 static void test_a_threshold_ends_a_lazy_search(void **state)
@@ -295,6 +332,8 @@ int main(void)
                                         rig_teardown),
         cmocka_unit_test_setup_teardown(test_a_pass_gives_only_the_hits_of_the_best_groups_and_ends,
                                         setup_graph, rig_teardown),
+        cmocka_unit_test_setup_teardown(test_lists_find_what_lies_behind_many_excluded_ids,
+                                        setup_lists, rig_teardown),
     };
     return cmocka_run_group_tests_name("lazy filters", tests, NULL, NULL);
 }
