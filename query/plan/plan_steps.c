@@ -31,8 +31,10 @@ static struct shard_query query_of(const struct plan_run *run, const struct plan
     q.has_threshold = node->has_threshold;
     q.threshold = node->threshold;
     q.shared_scan = run->plan->shared_scan;
-    if (run->plan->groups != NULL) { /* An excluded point may take a group, or a place in one. */
+    if (run->plan->groups !=
+        NULL) { /* An excluded point may open groups, or take a place in one. */
         q.groups = *run->plan->groups;
+        q.groups.has_all_points = q.groups.has_all_points && run->excluded_len == 0;
         q.groups.limit += (uint32_t)run->excluded_len;
         q.groups.size += (uint32_t)run->excluded_len;
         q.groups.enough += (uint32_t)run->excluded_len;

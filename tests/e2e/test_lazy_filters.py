@@ -183,6 +183,11 @@ def test_groups_that_tie_for_the_last_place_are_full(nodes):
             "query": [query], "group_by": "g", "limit": 2, "group_size": 30})["groups"]
         assert [len(g["hits"]) for g in groups] == [
             sum(g["id"] in own for own in keys) for g in groups]
+    ok(nodes[0], "POST", f"{path}/points/payload?wait=true",
+       {"points": [0], "payload": {"g": [5, 6, 7]}})  # The example's groups are not the best.
+    groups = ok(nodes[0], "POST", f"{path}/points/query/groups",
+                {"query": 0, "group_by": "g", "limit": 1, "group_size": 1})["groups"]
+    assert ids(groups[0]["hits"]) == [1]
 
 
 @pytest.mark.usefixtures("points")
