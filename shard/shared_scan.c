@@ -3,6 +3,8 @@
 #include "base/mem.h"
 #include "shard/shard_search.h"
 
+#include <assert.h>
+
 struct scanned_segment {
     struct scanned_segment *next;
     const struct shard *shard;
@@ -67,6 +69,7 @@ static enum shoal_err scan_for_all(const struct search *s, const struct segment 
 {
     const struct shared_scan *scan = s->q->shared_scan;
     const size_t dim = s->space.dim;
+    assert(scan->len > 0);
     SCOPED(mem_free) float *vectors = mem_array(scan->len * dim, sizeof(*vectors));
     SCOPED(mem_free) struct index_hit *hits = mem_array(scan->len * scan->k, sizeof(*hits));
     if (vectors == NULL || hits == NULL) {
