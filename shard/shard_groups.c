@@ -16,6 +16,7 @@ struct group_count {
     uint64_t hash;
     uint32_t rows;
     uint32_t last_row; /* A row may name a group twice. */
+    float last_score;  /* Rows that tie with it count, since the coordinator goes by their ids. */
 };
 
 struct keying {
@@ -80,10 +81,12 @@ static bool count_key(void *arg, struct json_value v)
     struct scalar key;
     const size_t rank = scalar_from_json(v, &key) ? find_group(k, scalar_hash(&key)) : SIZE_MAX;
     struct group_count *c = rank == SIZE_MAX ? NULL : &k->g->counts[rank];
-    if (c != NULL && c->rows < k->q->size && c->last_row != k->g->rows) {
+    if (c != NULL && (c->rows < k->q->size || c->last_score == k->score) &&
+        c->last_row != k->g->rows) {
         k->g->held += rank < k->q->limit && c->rows < k->q->enough;
         k->is_accepted = true;
         c->last_row = k->g->rows;
+        c->last_score = k->score;
         c->rows++;
     }
     return k->rc == SHOAL_OK;

@@ -167,6 +167,13 @@ static enum shoal_err judge_row(struct search *s, const struct filter_bound *fil
                : SHOAL_OK;
 }
 
+/* Groups do not stop between rows that tie. */
+static bool wants_row(const struct search *s, size_t i, size_t accepted)
+{
+    return !search__has_enough(s, accepted) ||
+           (accepted < s->wanted && s->top.hits[i].score == s->top.hits[accepted - 1].score);
+}
+
 enum shoal_err search__judge(struct search *s, size_t len, size_t *accepted, struct errbuf *why)
 {
     struct state *state = shard__state(s->shard);
@@ -182,7 +189,7 @@ enum shoal_err search__judge(struct search *s, size_t len, size_t *accepted, str
     TRY(search_is_lazy(s) ? filter_bind(s->q->filter, state, txn, &arena, &filter, why) : SHOAL_OK);
     TRY(search_has_groups(s) ? search__groups_begin(s, txn, why) : SHOAL_OK);
     struct state_batch batch;
-    for (size_t i = 0; i < len && !search__has_enough(s, *accepted); i++) {
+    for (size_t i = 0; i < len && wants_row(s, i, *accepted); i++) {
         if (i % STATE_BATCH_MAX == 0) {
             TRY(name_rows(s, i, len, &batch, why));
             TRY(reads_payloads ? state_batch_payloads(state, txn, &batch, why) : SHOAL_OK);
