@@ -10,17 +10,15 @@ setting and exactly, and judged by NumPy's exact scores.
 from __future__ import annotations
 
 import argparse
-import importlib
-import os
 import string
-import sys
 import tempfile
 import time
 from pathlib import Path
 from typing import Any
 
 import numpy as np
-from common import ROOT, K, say
+from common import K, say
+from embedded import LIBRARY, PATIENCE_S, open_database
 from numpy.typing import NDArray
 from peer_onnx import OnnxEncoder
 
@@ -98,7 +96,7 @@ def measure(database: Any, passages: list[Array], questions: list[Array]) -> Non
         database.call("PUT", f"{path}/points?wait=true", {"points": [
             {"id": at + i, "vector": own.tolist()}
             for i, own in enumerate(passages[at:at + UPLOAD])]})
-    database.call("POST", f"/v1{path}/optimize?timeout=3600", {})
+    database.call("POST", f"/v1{path}/optimize?timeout={PATIENCE_S}", {})
     truths = truths_of(passages, questions)
     say(f"{len(passages):,} passages with {sum(map(len, passages)):,} vectors")
     for name, params, step in (("defaults", {}, 1), ("exact", {"exact": True}, 10)):
@@ -117,15 +115,12 @@ def main() -> None:
     parser.add_argument("clues", type=Path)
     parser.add_argument("dir", type=Path)
     parser.add_argument("--rows", default="3000,30000")
-    parser.add_argument("--library", type=Path, default=ROOT / "build/lib/libshoal-embedded.so")
+    parser.add_argument("--library", type=Path, default=LIBRARY)
     args = parser.parse_args()
     sizes = [int(rows) for rows in args.rows.split(",")]
     passages, questions = embedded(args.clues, args.dir, max(sizes))
-    os.environ["SHOAL_LIBRARY"] = str(args.library)
-    sys.path.insert(0, str(ROOT / "python"))
-    shoal = importlib.import_module("shoal")
     with (tempfile.TemporaryDirectory(prefix="shoal-colbert-") as scratch,
-          shoal.open(scratch, timeout=3600, local_models=False) as database):
+          open_database(Path(scratch), args.library) as database):
         for rows in sizes:
             measure(database, passages[:rows], questions)
 

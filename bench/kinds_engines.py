@@ -14,7 +14,6 @@ import json
 import mmap
 import os
 import shutil
-import sys
 import time
 from abc import ABC, abstractmethod
 from collections.abc import Callable
@@ -23,12 +22,12 @@ from pathlib import Path
 from typing import Any, Union
 
 import numpy as np
-from common import ROOT, say
+from common import say
+from embedded import PATIENCE_S, open_database
 from kinds_points import DIM, INDEXES, TOKEN_DIM, Json, Points, row_of
 
 COLLECTIONS = ("passages", "multi")
 EXACT = "exact"
-PATIENCE_S = 3600
 OVERSAMPLING = 2
 Effort = Union[float, str]
 Call = Callable[[], Any]
@@ -105,14 +104,12 @@ class Shoal(Engine):
     efforts = (0.95, 0.97, 0.98, 0.99, 0.995, 0.999, EXACT)
 
     def __init__(self, folder: Path, points: Points, library: Path) -> None:
-        os.environ["SHOAL_LIBRARY"] = str(library)
-        sys.path.insert(0, str(ROOT / "python"))
-        self.native = importlib.import_module("shoal._library")
+        self.library = library
         super().__init__(folder, points)
 
     def open(self, folder: Path, points: Points | None) -> None:
-        self.database = importlib.import_module("shoal").open(folder, timeout=PATIENCE_S,
-                                                              local_models=False)
+        self.database = open_database(folder, self.library)
+        self.native = importlib.import_module("shoal._library")
         # The package's own calls change threads and decode the reply, which is not to be timed.
         with self.database._connection as handle:
             self.handle = handle

@@ -30,6 +30,7 @@ from typing import Any
 
 import plot_kinds
 from common import ROOT, say, spread
+from embedded import LIBRARY
 from kinds_engines import Edge, Effort, Engine, Shoal
 from kinds_points import Json, Points
 from kinds_rows import ROWS, Question, Row
@@ -242,7 +243,7 @@ def parse(words: list[str] | None = None) -> argparse.Namespace:
     parser.add_argument("--store", default="shoal", metavar="NAME",
                         help="Shoal's directory in DIR/SIZE; a new name loads the points again, "
                              "for a build that stores them differently")
-    parser.add_argument("--library", type=Path, default=ROOT / "build/lib/libshoal-embedded.so")
+    parser.add_argument("--library", type=Path, default=LIBRARY)
     parser.add_argument("--no-peer", action="store_true", help="measures Shoal alone")
     parser.add_argument("--seconds", type=float, default=0.3,
                         help="of a row's slower engine: for its recall, and again for its time")

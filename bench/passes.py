@@ -9,9 +9,6 @@ none has an index. Each kind of query is judged by NumPy's exact answers.
 from __future__ import annotations
 
 import argparse
-import importlib
-import os
-import sys
 import tempfile
 import time
 from collections import defaultdict
@@ -21,7 +18,8 @@ from typing import Any
 
 import clues
 import numpy as np
-from common import ROOT, K, say
+from common import K, say
+from embedded import LIBRARY, PATIENCE_S, open_database
 from numpy.typing import NDArray
 
 PATH = "/collections/clues"
@@ -89,17 +87,14 @@ def main() -> None:
     parser.add_argument("dir", type=Path)
     parser.add_argument("--rows", type=int, default=200000)
     parser.add_argument("--index", default="auto")
-    parser.add_argument("--library", type=Path, default=ROOT / "build/lib/libshoal-embedded.so")
+    parser.add_argument("--library", type=Path, default=LIBRARY)
     args = parser.parse_args()
     rows, queries = (np.fromfile(args.dir / name, np.float32, count * clues.DIM).reshape(count, -1)
                      for name, count in (("base.f32", args.rows), ("query.f32", QUESTIONS)))
     payloads = [{"text": text, "category": row["category"], "year": int(row["air_date"][:4])}
                 for text, row in list(clues.read_clues(args.clues).items())[:args.rows]]
-    os.environ["SHOAL_LIBRARY"] = str(args.library)
-    sys.path.insert(0, str(ROOT / "python"))
-    shoal = importlib.import_module("shoal")
     with (tempfile.TemporaryDirectory(prefix="shoal-passes-") as scratch,
-          shoal.open(scratch, timeout=3600, local_models=False) as database):
+          open_database(Path(scratch), args.library) as database):
         database.call("PUT", PATH, {"vectors": {"size": clues.DIM, "distance": "Cosine"},
                                     "shoal": {"index": args.index}})
         for at in range(0, args.rows, UPLOAD):
@@ -107,7 +102,7 @@ def main() -> None:
                 "ids": list(range(at, min(at + UPLOAD, args.rows))),
                 "vectors": np.rint(rows[at:at + UPLOAD] * 1e6).astype(int).tolist(),
                 "payloads": payloads[at:at + UPLOAD]}})
-        database.call("POST", f"/v1{PATH}/optimize?timeout=3600", {})
+        database.call("POST", f"/v1{PATH}/optimize?timeout={PATIENCE_S}", {})
         for name, kind in kinds_of(payloads).items():
             say(f"{name:28}{measure(database, kind, rows, queries)}")
 
