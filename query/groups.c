@@ -349,7 +349,7 @@ static struct query_plan plan_of(const struct group_gathering *g)
     return plan;
 }
 
-/* *more: another round may find something. Of a pass only as many hits are read as are needed. */
+/* *more: another round may find something. A pass fetches keys only until the groups are full. */
 static enum shoal_err run_round(struct group_gathering *g, const struct query_plan *plan,
                                 bool *more)
 {
