@@ -10,6 +10,7 @@ import json
 import re
 import secrets
 import sqlite3
+import threading
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
 from typing import Any
@@ -50,6 +51,10 @@ class Handler(BaseHTTPRequestHandler):
     def send(self, **line: object) -> None:
         self.wfile.write(json.dumps(line).encode() + b"\n")
 
+    def stop_on_leaving(self, stream: shoal.AnswerStream) -> None:
+        with stream, contextlib.suppress(OSError):  # The end of the block stops the model.
+            self.connection.recv(1)
+
     def serve(self, user: str, route: str, query: dict[str, str], body: bytes) -> None:
         mine = db.acting_for(tenant=user)["chat"]  # Nothing below can reach another user's data.
         if route == "GET /api/documents":
@@ -66,8 +71,8 @@ class Handler(BaseHTTPRequestHandler):
             self.send(text=mine.read(query["id"], format="text", **place))
         elif route == "POST /api/ask":
             turns = [turn for turn in json.loads(body) if turn["role"] in ("user", "assistant")]
-            # If the browser leaves, `send` fails, and the end of the block stops the model.
             with mine.stream(turns, answer_text="bare") as stream:
+                threading.Thread(target=self.stop_on_leaving, args=[stream], daemon=True).start()
                 self.send(reading=[passage.document for passage in stream.sources])
                 for piece in stream:
                     self.send(piece=piece)
@@ -117,7 +122,7 @@ class Handler(BaseHTTPRequestHandler):
                 self.serve(sessions[cookie[1]], route, dict(parse_qsl(url.query)), body)
             except shoal.RateLimited as error:
                 self.send(error=f"Please try again in {error.retry_after or 60} seconds.")
-            except (shoal.InvalidRequest, shoal.NotFound) as error:
+            except (shoal.InvalidRequest, shoal.NotFound, shoal.Canceled) as error:
                 self.send(error=str(error))
             except (shoal.Error, LookupError, ValueError, TypeError) as error:
                 self.log_error("%s: %r", route, error)  # It may name a provider's address.

@@ -70,7 +70,8 @@ def stream(*parts):
 def silence(handler):
     """Says nothing until Shoal hangs up, and counts that."""
     handler.close_connection = True
-    handler.connection.recv(1)
+    with contextlib.suppress(ConnectionError):
+        handler.connection.recv(1)
     handler.server.provider.hang_ups += 1
 
 

@@ -202,14 +202,12 @@ def test_an_answer_streams_shows_its_doubts_and_can_be_stopped(app, provider, si
     user.picture("doubt")
 
     asked, hang_ups = len(provider.sent(CHAT)), provider.hang_ups
-    provider.plan(CHAT, stream(lambda _: go_on.clear() or go_on.wait(),
-                               chunk(content=f"{first} [1] " * 9), silence))
+    provider.plan(CHAT, stream(silence))
     answer = user.send("And where is the oar kept in winter?")
-    until(lambda: len(provider.sent(CHAT)) > asked and not go_on.is_set())
+    until(lambda: len(provider.sent(CHAT)) > asked)
     assert "boathouse" in str(provider.sent(CHAT)[-1]["messages"][:-1])  # the conversation
     user.press("Stop")
     expect(answer).to_contain_text("Stopped.")
-    go_on.set()
     until(lambda: provider.hang_ups > hang_ups, seconds=40)
 
 
