@@ -246,6 +246,7 @@ static enum shoal_err open_log(struct shard *s, struct errbuf *why)
         return rc;
     }
     shard__machine_init(s);
+    TRY(shard_overlay_start(s, why));
     const struct rlog_config config = {
         .group = s->config.id,
         .node = group->member,
@@ -286,6 +287,7 @@ static enum shoal_err open_all(struct shard *s, const struct shard_config *confi
     tell_load(s);
     if (offline || s->health.lost_segments > 0) {
         builder_stop(&s->builder); /* see shard_private.h */
+        s->health.lacks_writes = !offline && shard_overlay_is_lost(s);
         return SHOAL_OK;
     }
     rc = shard__remove_strays(s, why);
@@ -364,6 +366,7 @@ void shard_close(struct shard *s)
     scrubber_stop(&s->scrubber);
     current_wait_readers(&s->current);
     rlog_close(s->rlog);
+    shard_overlay_stop(s);
     current_close(&s->current);
     current_release(&s->current);
     shard__metrics_close(s);

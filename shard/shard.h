@@ -89,13 +89,15 @@ struct shard_config {
     size_t map_bytes_max;    /* of state.mdb; 0: 256 GiB */
     size_t map_bytes;        /* of state.mdb at first; 0: 1 GiB. It grows by itself */
     uint64_t log_bytes_keep; /* the log is cut when it holds more of this shard; 0: 64 MiB */
+    uint32_t flush_ms;       /* Small writes reach state.mdb so much later at most. 0: 30 s */
 };
 
 /* Opens or creates a shard, and replays its log. Does not read whole segments. SHOAL_ECORRUPT names
  * what is damaged; nothing is deleted.
  *
  * When the file of a segment is missing or damaged, the shard opens all the same, red and
- * read-only, until the file is back. Fetch, scroll and count then work. Whatever needs the lost
+ * read-only, until the file is back. Fetch, scroll and count then work, unless a crash has left
+ * writes to be applied again. Whatever needs the lost
  * vectors is SHOAL_ECORRUPT, and so is every search, since it would leave points out. */
 SHOAL_MUST_CHECK enum shoal_err shard_open(const struct shard_config *config, struct shard **out,
                                            struct errbuf *why);

@@ -86,6 +86,8 @@ static enum shoal_err erase_text(struct shard *s, uint64_t applied, const struct
 {
     const uint64_t removed = atomic_load(&s->removed_index);
     TRY(word_upkeep_has_dead(s) ? word_upkeep_compact(s, wait, why) : SHOAL_OK);
+    TRY(shard_overlay_flush(s, why));
+    TRY(s->config.disk->sync_dir(s->config.disk->arg, s->dir, why)); /* The journal is gone. */
     TRY(state_trim(s->state, why));
     TRY(store_wipe(state_store(s->state), wait, why));
     return rlog_erase(s->rlog, removed != 0 && removed < applied ? removed : applied, wait, why);

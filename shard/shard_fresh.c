@@ -94,6 +94,9 @@ enum shoal_err shard_catch_up(struct shard *s, const struct shard_fresh *fresh,
     if (atomic_load_explicit(&s->is_outvoted, memory_order_relaxed)) {
         return err_set(why, SHOAL_ENOTLEADER, "this replica differs from the others");
     }
+    if (s->health.lacks_writes) {
+        return err_prefix(why, health_check(&s->health, why), "its last writes cannot be applied");
+    }
     bool asks = needs_leader(s, fresh);
     if (!asks && shard_applied(s) < fresh->since) {
         const uint64_t wait_ns = least(left_ns(s, deadline_ns), FOLLOW_MS * NS_PER_MS);

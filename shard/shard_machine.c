@@ -100,7 +100,7 @@ static enum shoal_err apply(void *arg, const struct rlog_entry *entries, size_t 
     buf_init(&a.text, MERGED_BYTES_MAX);
     field_index_init(&a.fields);
     mutex_lock(&s->writer);
-    enum shoal_err rc = store_write(state_store(s->state), applying__run, &a, why);
+    enum shoal_err rc = shard_overlay_write(&a, why);
     if (rc == SHOAL_EFULL) {
         rc = run_freeing(&a, why);
     }

@@ -6,6 +6,7 @@
  *     shard_view.c      what reads begin with: a generation and a transaction that agree
  *     shard_write.c     admits a write and proposes it to the log
  *     shard_machine.c   applies batches of log entries, each as one transaction
+ *     shard_overlay.c   keeps small batches in memory, and flushes them
  *     shard_apply*.c    what an entry does to state.mdb and to the next generation
  *     shard_build.c     the shard's side of upkeep/builder.h
  *     shard_publish.c   one build: gathers rows, builds a segment, publishes it
@@ -37,7 +38,8 @@
  * When a segment cannot be opened, its vectors are lost, but state.mdb still has the ids, versions
  * and payloads of its points. The shard then opens red and read-only: it neither replays the log
  * nor takes writes nor builds, so that nothing changes until the file is back or the replica is
- * made anew. Fetch, scroll and count answer, without the lost vectors. A search would silently
+ * made anew. Fetch, scroll and count answer, without the lost vectors, if state.mdb has all that
+ * was applied. A search would silently
  * leave points out, so it is refused (shard__check_health). */
 #ifndef SHOAL_SHARD_SHARD_PRIVATE_H
 #define SHOAL_SHARD_SHARD_PRIVATE_H
@@ -50,6 +52,7 @@
 #include "shard/segment/current.h"
 #include "shard/shard.h"
 #include "shard/shard_attachments.h"
+#include "shard/shard_overlay.h"
 #include "shard/shard_view.h"
 #include "shard/state/state.h"
 #include "shard/upkeep/admission.h"
@@ -127,6 +130,7 @@ struct shard {
     struct builder builder;
     struct scrubber scrubber;
     struct attachment_upkeep attachments;
+    struct shard_overlay overlay;
     struct recall_sampler sampler;
     struct effort_feedback feedback; /* the sampler's job adds to it */
     struct pacer pacer;              /* of writes */

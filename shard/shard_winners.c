@@ -8,8 +8,6 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
-SCOPE_POINTER(struct store_txn, store_read_end);
-
 static struct row_place place_of(uint64_t code)
 {
     const uint32_t low = (uint32_t)code;

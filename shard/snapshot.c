@@ -90,6 +90,7 @@ static enum shoal_err take(struct shard *s, struct shard_snapshot *p, const char
                            const atomic_bool *cancel, struct errbuf *why)
 {
     struct shard_view v;
+    (void)shard_overlay_flush(s, NULL); /* else the view has the overlay, and its job reports it */
     shard__attachments_pin(s);
     enum shoal_err rc = shard__view_begin_long(s, &v, why);
     if (rc != SHOAL_OK) {

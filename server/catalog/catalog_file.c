@@ -182,8 +182,6 @@ enum shoal_err catalog_file_save(struct catalog_file *f, struct catalog_map *map
 /* --- loading -------------------------------------------------------------------------------- */
 
 SCOPE_POINTER(struct store_cursor, store_cursor_close);
-SCOPE_POINTER(struct store_txn, store_read_end);
-
 static enum shoal_err damaged(struct errbuf *why)
 {
     return err_set(why, SHOAL_ECORRUPT,

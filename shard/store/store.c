@@ -236,6 +236,7 @@ void store_close(struct store *s)
         return;
     }
     assert(s->readers == 0);
+    overlay_unref(s->overlay);
     if (s->env != NULL) {
         mdb_env_close(s->env);
     }
@@ -359,6 +360,10 @@ enum shoal_err store_sync(struct store *s, struct errbuf *why)
         rc = err_set(why, rc, "%s: an earlier write failed; open it again", s->disk.path);
         goto done;
     }
+    rc = store__flush(s, why);
+    if (rc != SHOAL_OK) {
+        goto done;
+    }
     /* To write through the map, LMDB has made the file as long as the map. */
     rc = s->maps_writes ? store_disk__resize(&s->disk, store__bytes_named(s), why)
                         : store_disk__lengthen(&s->disk, store__bytes_named(s), why);
@@ -375,9 +380,14 @@ done:
     return rc;
 }
 
+uint64_t store_commits(const struct store *s)
+{
+    return atomic_load(&s->commits);
+}
+
 void store_stats(struct store *s, struct store_stats *out)
 {
-    *out = (struct store_stats){ .commits = atomic_load(&s->commits) };
+    *out = (struct store_stats){ .commits = store_commits(s) };
     struct store_txn *txn = NULL;
     if (store_read_begin(s, &txn, NULL) != SHOAL_OK) {
         return;

@@ -15,12 +15,16 @@
  * has a read transaction open must neither write nor begin another one (the growth gives up after
  * a while with SHOAL_EFULL; without growth it would work, which makes it easy to miss).
  *
+ * What store_write_lazily changes stays in an overlay in memory (overlay.h), and all transactions
+ * see it as if it were in the file. Every other write, and store_sync, flushes the overlay first.
+ *
  * Values begin at even addresses only; those that fill more than half a page begin 16 bytes into
  * one. */
 #ifndef SHOAL_SHARD_STORE_H
 #define SHOAL_SHARD_STORE_H
 
 #include "base/err.h"
+#include "base/scope.h"
 #include "base/slice.h"
 
 #include <stdbool.h>
@@ -71,7 +75,7 @@ struct store_stats {
     uint64_t free_bytes; /* pages that earlier transactions freed; readers may pin some of them */
     uint64_t file_bytes_max; /* the host's limit on a file of this process; UINT64_MAX: none */
     uint32_t readers;        /* read transactions open now */
-    uint64_t commits;        /* write transactions that succeeded since the opening */
+    uint64_t commits;        /* as store_commits */
 };
 
 /* SHOAL_ENOTFOUND (read only and missing, or no such directory), SHOAL_ECORRUPT (no LMDB file, a
@@ -79,7 +83,7 @@ struct store_stats {
  * SHOAL_EFULL, SHOAL_ENOMEM. */
 SHOAL_MUST_CHECK enum shoal_err store_open(const struct store_config *config, struct store **out,
                                            struct errbuf *why);
-/* All transactions have ended. Syncs nothing. NULL is fine. */
+/* All transactions have ended. Flushes and syncs nothing. NULL is fine. */
 void store_close(struct store *s);
 /* Makes or finds tables, all in one transaction; not while a write transaction is open. On failure
  * none is found. */
@@ -99,6 +103,14 @@ SHOAL_MUST_CHECK enum shoal_err store_write(struct store *s, store_write_fn *fn,
  * the disk is full. */
 SHOAL_MUST_CHECK enum shoal_err store_write_freeing(struct store *s, store_write_fn *fn, void *arg,
                                                     struct errbuf *why);
+/* As store_write, for changes that the caller can make again after a crash. They go to the overlay,
+ * unless they are too many for it or the disk is nearly full. */
+SHOAL_MUST_CHECK enum shoal_err store_write_lazily(struct store *s, store_write_fn *fn, void *arg,
+                                                   struct errbuf *why);
+/* Commits the overlay, as store_write_freeing would. After a failure it is still there. */
+SHOAL_MUST_CHECK enum shoal_err store_flush(struct store *s, struct errbuf *why);
+/* Counts the commits to the file since the opening. */
+uint64_t store_commits(const struct store *s);
 
 SHOAL_MUST_CHECK enum shoal_err store_read_begin(struct store *s, struct store_txn **out,
                                                  struct errbuf *why);
@@ -109,6 +121,7 @@ SHOAL_MUST_CHECK enum shoal_err store_read_begin(struct store *s, struct store_t
 SHOAL_MUST_CHECK enum shoal_err store_read_begin_long(struct store *s, struct store_txn **out,
                                                       struct errbuf *why);
 void store_read_end(struct store_txn *txn); /* NULL is fine; of either kind */
+SCOPE_POINTER(struct store_txn, store_read_end);
 
 /* SHOAL_ENOTFOUND when absent. */
 enum shoal_err store_get(struct store_txn *txn, store_table t, struct slice key,
@@ -133,7 +146,7 @@ enum shoal_err store_delete(struct store_txn *txn, store_table t, struct slice k
 /* Empties the table. */
 enum shoal_err store_clear(struct store_txn *txn, store_table t, struct errbuf *why);
 enum shoal_err store_count(struct store_txn *txn, store_table t, uint64_t *out);
-/* Of the pages that the table fills. */
+/* Of the pages that the table fills, and of what the overlay adds to it. */
 enum shoal_err store_table_bytes(struct store_txn *txn, store_table t, uint64_t *out);
 
 /* Calls `each` with the entries whose keys are `from` or greater (an empty slice: with all), in

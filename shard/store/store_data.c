@@ -18,6 +18,13 @@ struct store_cursor {
     uint8_t at[STORE_KEY_MAX];
     size_t at_len;
     struct store_span looked;
+    /* With an overlay: the key that it has shown last, and what comes next on either side. */
+    bool merges;
+    int step;                            /* 1, -1: the direction of that; 0: it is not known */
+    struct slice below_key, below_value; /* where `mdb` stands; empty at the end */
+    const struct overlay_entry *above;
+    uint8_t shown[STORE_KEY_MAX];
+    size_t shown_len;
 };
 
 /* --- errors ----------------------------------------------------------------------------------- */
@@ -103,7 +110,11 @@ enum shoal_err store_get(struct store_txn *txn, store_table t, struct slice key,
 {
     MDB_val k = val_of(key);
     MDB_val v = { 0, NULL };
-    *value = slice_of(&v);
+    const struct overlay_entry *e = overlay_find(txn->overlay, t, key);
+    *value = e != NULL ? e->value : slice_of(&v);
+    if (e != NULL) {
+        return e->value.data != NULL ? SHOAL_OK : SHOAL_ENOTFOUND;
+    }
     const enum shoal_err rc = look(txn, t, STORE_REACH_KEY, key, NULL);
     if (rc != SHOAL_OK) {
         return rc;
@@ -113,12 +124,40 @@ enum shoal_err store_get(struct store_txn *txn, store_table t, struct slice key,
     return mrc == MDB_SUCCESS ? SHOAL_OK : store__txn_failed(txn, mrc, NULL, "get");
 }
 
+/* As overlay_put. What only LMDB can judge, such as a key's length, counts as too much. */
+static enum shoal_err put_lazily(struct store_txn *txn, store_table t, struct slice key, size_t len,
+                                 void **room, bool appends, struct errbuf *why)
+{
+    struct slice old;
+    assert(!txn->reads);
+    enum shoal_err rc = appends || key.len == 0 || key.len > STORE_KEY_MAX
+                            ? SHOAL_EFULL
+                            : store_get(txn, t, key, &old);
+    if (rc == SHOAL_ENOTFOUND && room == NULL) {
+        return rc;
+    }
+    rc = rc == SHOAL_OK || rc == SHOAL_ENOTFOUND ? overlay_put(txn->overlay, t, key, old, len, room)
+                                                 : rc;
+    txn->map_full = txn->map_full || rc == SHOAL_EFULL;
+    txn->failed = txn->failed == SHOAL_OK ? rc : txn->failed;
+    return rc == SHOAL_OK ? rc
+                          : err_set(why, rc, "%s: put: %s", store__path(txn->store), err_text(rc));
+}
+
 static enum shoal_err put(struct store_txn *txn, store_table t, struct slice key, MDB_val *v,
                           unsigned flags, struct errbuf *why)
 {
     if (v->mv_size > VALUE_BYTES_MAX) {
         return err_set(why, SHOAL_ETOOBIG, "%s: a value of %zu bytes", store__path(txn->store),
                        v->mv_size);
+    }
+    if (txn->overlay != NULL) {
+        const void *value = v->mv_data;
+        TRY(put_lazily(txn, t, key, v->mv_size, &v->mv_data, flags == MDB_APPEND, why));
+        if (flags != MDB_RESERVE && v->mv_size > 0) {
+            memcpy(v->mv_data, value, v->mv_size);
+        }
+        return SHOAL_OK;
     }
     const enum shoal_err rc = look(txn, t, STORE_REACH_AROUND, key, why);
     if (rc != SHOAL_OK) {
@@ -158,6 +197,9 @@ enum shoal_err store_append(struct store_txn *txn, store_table t, struct slice k
 enum shoal_err store_delete(struct store_txn *txn, store_table t, struct slice key,
                             struct errbuf *why)
 {
+    if (txn->overlay != NULL) {
+        return put_lazily(txn, t, key, 0, NULL, false, why);
+    }
     const enum shoal_err rc = look(txn, t, STORE_REACH_AROUND, key, why);
     if (rc != SHOAL_OK) {
         return rc;
@@ -169,7 +211,9 @@ enum shoal_err store_delete(struct store_txn *txn, store_table t, struct slice k
 
 enum shoal_err store_clear(struct store_txn *txn, store_table t, struct errbuf *why)
 {
-    const enum shoal_err rc = look(txn, t, STORE_REACH_ALL, (struct slice){ NULL, 0 }, why);
+    const struct slice all = { NULL, 0 };
+    const enum shoal_err rc = txn->overlay != NULL ? put_lazily(txn, t, all, 0, NULL, false, why)
+                                                   : look(txn, t, STORE_REACH_ALL, all, why);
     if (rc != SHOAL_OK) {
         return rc;
     }
@@ -181,7 +225,7 @@ enum shoal_err store_count(struct store_txn *txn, store_table t, uint64_t *out)
 {
     MDB_stat stat = { 0 };
     const int mrc = mdb_stat(txn->mdb, t, &stat);
-    *out = stat.ms_entries;
+    *out = stat.ms_entries + (uint64_t)(txn->overlay != NULL ? txn->overlay->tables[t].entries : 0);
     return mrc == MDB_SUCCESS ? SHOAL_OK : store__txn_failed(txn, mrc, NULL, "count");
 }
 
@@ -190,7 +234,8 @@ enum shoal_err store_table_bytes(struct store_txn *txn, store_table t, uint64_t 
     MDB_stat stat = { 0 };
     const int mrc = mdb_stat(txn->mdb, t, &stat);
     *out = (stat.ms_branch_pages + stat.ms_leaf_pages + stat.ms_overflow_pages) *
-           (uint64_t)stat.ms_psize;
+               (uint64_t)stat.ms_psize +
+           (uint64_t)(txn->overlay != NULL ? txn->overlay->tables[t].bytes : 0);
     return mrc == MDB_SUCCESS ? SHOAL_OK : store__txn_failed(txn, mrc, NULL, "measure");
 }
 
@@ -207,7 +252,9 @@ enum shoal_err store_cursor_open(struct store_txn *txn, store_table t, struct st
     }
     c->txn = txn;
     c->table = t;
-    c->at_len = c->looked.first_len = c->looked.last_len = 0;
+    c->at_len = c->looked.first_len = c->looked.last_len = c->shown_len = 0;
+    c->merges = txn->reads ? overlay_changes(txn->overlay, t) : txn->overlay != NULL;
+    c->step = 0;
     const int mrc = mdb_cursor_open(txn->mdb, t, &c->mdb);
     if (mrc != MDB_SUCCESS) {
         mem_free(c);
@@ -279,29 +326,92 @@ static enum shoal_err cursor_move(struct store_cursor *c, MDB_cursor_op op, MDB_
     return SHOAL_OK;
 }
 
+/* Whether a cursor that comes to `from` has left this key behind. */
+static bool is_passed(struct slice key, struct slice from, int step, bool includes)
+{
+    return key.len > 0 && from.len > 0 && step * slice_compare(key, from) < !includes;
+}
+
+/* Moves LMDB's cursor to its first key that is not passed, if there is one. */
+static enum shoal_err move_below(struct store_cursor *c, struct slice from, int step, bool includes)
+{
+    const MDB_val none = { 0, NULL };
+    struct slice *key = &c->below_key;
+    enum shoal_err rc = SHOAL_OK;
+    if (c->step != step) {
+        rc = from.len > 0 ? cursor_move(c, MDB_SET_RANGE, val_of(from), key, &c->below_value)
+                          : SHOAL_ENOTFOUND;
+    }
+    if (rc == SHOAL_ENOTFOUND && (step < 0 || from.len == 0)) {
+        rc = cursor_move(c, step < 0 ? MDB_LAST : MDB_FIRST, none, key, &c->below_value);
+    }
+    while (rc == SHOAL_OK && is_passed(*key, from, step, includes)) {
+        rc = cursor_move(c, step < 0 ? MDB_PREV : MDB_NEXT, none, key, &c->below_value);
+    }
+    return rc == SHOAL_ENOTFOUND ? SHOAL_OK : rc;
+}
+
+/* Goes to the nearer of the file's and the overlay's next key, and on past those that are deleted.
+ * A writer's overlay may have changed since the last move. */
+static enum shoal_err merge(struct store_cursor *c, struct slice from, int step, bool includes,
+                            struct slice *key, struct slice *value)
+{
+    *key = *value = slice_make(NULL, 0);
+    for (;; from = c->above->key, includes = false) {
+        TRY(move_below(c, from, step, includes));
+        if (c->step != step || !c->txn->reads ||
+            (c->above != NULL && is_passed(c->above->key, from, step, includes))) {
+            c->above = overlay_nearest(c->txn->overlay, c->table, from, step, includes);
+        }
+        c->step = step;
+        const bool is_above = c->above != NULL &&
+                              !is_passed(c->below_key, c->above->key, step, true);
+        if (!is_above && c->below_key.len == 0) {
+            return SHOAL_ENOTFOUND;
+        }
+        if (!is_above || c->above->value.data != NULL) {
+            *key = is_above ? c->above->key : c->below_key;
+            *value = is_above ? c->above->value : c->below_value;
+            memcpy(c->shown, key->data, key->len);
+            c->shown_len = key->len;
+            return SHOAL_OK;
+        }
+    }
+}
+
 enum shoal_err store_cursor_seek(struct store_cursor *c, struct slice from, struct slice *key,
                                  struct slice *value)
 {
-    return cursor_move(c, from.len == 0 ? MDB_FIRST : MDB_SET_RANGE, val_of(from), key, value);
+    c->step = 0;
+    return c->merges ? merge(c, from, 1, true, key, value)
+                     : cursor_move(c, from.len == 0 ? MDB_FIRST : MDB_SET_RANGE, val_of(from), key,
+                                   value);
 }
 
 enum shoal_err store_cursor_next(struct store_cursor *c, struct slice *key, struct slice *value)
 {
-    return cursor_move(c, MDB_NEXT, (MDB_val){ 0, NULL }, key, value);
+    return c->merges ? merge(c, slice_make(c->shown, c->shown_len), 1, false, key, value)
+                     : cursor_move(c, MDB_NEXT, (MDB_val){ 0, NULL }, key, value);
 }
 
 enum shoal_err store_cursor_prev(struct store_cursor *c, struct slice *key, struct slice *value)
 {
-    return cursor_move(c, MDB_PREV, (MDB_val){ 0, NULL }, key, value);
+    return c->merges ? merge(c, slice_make(c->shown, c->shown_len), -1, false, key, value)
+                     : cursor_move(c, MDB_PREV, (MDB_val){ 0, NULL }, key, value);
 }
 
 enum shoal_err store_cursor_last(struct store_cursor *c, struct slice *key, struct slice *value)
 {
-    return cursor_move(c, MDB_LAST, (MDB_val){ 0, NULL }, key, value);
+    c->step = 0;
+    return c->merges ? merge(c, slice_make(NULL, 0), -1, true, key, value)
+                     : cursor_move(c, MDB_LAST, (MDB_val){ 0, NULL }, key, value);
 }
 
 enum shoal_err store_cursor_delete(struct store_cursor *c, struct errbuf *why)
 {
+    if (c->merges) {
+        return store_delete(c->txn, c->table, slice_make(c->shown, c->shown_len), why);
+    }
     const enum shoal_err rc = look(c->txn, c->table, STORE_REACH_AROUND,
                                    slice_make(c->at, c->at_len), why);
     if (rc != SHOAL_OK) {

@@ -294,6 +294,13 @@ bool store_disk__is_full(struct store_disk *d)
     return failure == ENOSPC || failure == EDQUOT || failure == EFBIG;
 }
 
+bool store_disk__has_room(const struct store_disk *d, uint64_t bytes, uint64_t more)
+{
+    struct statvfs fs;
+    return bytes + more <= store_disk__file_bytes_max() && fstatvfs(d->fd, &fs) == 0 &&
+           (uint64_t)fs.f_bavail * fs.f_frsize >= more;
+}
+
 uint64_t store_disk__file_bytes_max(void)
 {
     struct rlimit limit;

@@ -45,6 +45,9 @@ enum shoal_err store_disk__take(struct store_disk *d, struct errbuf *why);
  * full, or nearly. No transaction is live. */
 bool store_disk__is_full(struct store_disk *d);
 
+/* Whether the disk and the host's limit let a data file of `bytes` grow by `more`. */
+bool store_disk__has_room(const struct store_disk *d, uint64_t bytes, uint64_t more);
+
 /* What the host lets any file of this process grow to (ulimit -f); UINT64_MAX: no limit. */
 uint64_t store_disk__file_bytes_max(void);
 

@@ -68,6 +68,7 @@ enum shoal_err store_read_begin_long(struct store *s, struct store_txn **out, st
     if (mrc == MDB_SUCCESS) {
         mrc = open_own(s, txn);
     }
+    txn->overlay = mrc == MDB_SUCCESS ? overlay_ref(s->overlay) : NULL;
     mutex_unlock(&s->writer);
     if (mrc != MDB_SUCCESS) {
         store__long_end(txn);

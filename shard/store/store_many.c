@@ -169,7 +169,8 @@ enum shoal_err store_get_many(struct store_txn *txn, store_table t, const struct
         search_tree(&table, keys, ways, len);
     }
     for (size_t i = 0; i < len; i++) {
-        if (here && take_value(&ways[i], keys[i], &values[i])) {
+        if (here && overlay_find(txn->overlay, t, keys[i]) == NULL &&
+            take_value(&ways[i], keys[i], &values[i])) {
             continue;
         }
         const enum shoal_err rc = store_get(txn, t, keys[i], &values[i]);

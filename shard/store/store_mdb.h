@@ -6,6 +6,7 @@
 #define SHOAL_SHARD_STORE_MDB_H
 
 #include "base/thread.h"
+#include "shard/store/overlay.h"
 #include "shard/store/store.h"
 #include "shard/store/store_check.h"
 #include "shard/store/store_disk.h"
@@ -18,9 +19,9 @@
 
 /* What store_wipe.c knows of the pages. */
 struct store_marks {
-    uint8_t *of;    /* a mark for each page; under `writer`, as are the next two */
-    size_t len;     /* 0 until the first wipe */
-    uint64_t freed; /* pages that commits have freed since then */
+    uint8_t *of;                     /* a mark for each page; under `writer`, as are the next two */
+    size_t len;                      /* 0 until the first wipe */
+    uint64_t freed;                  /* pages that commits have freed since then */
     _Atomic uint64_t wanted, served; /* calls of store_want_wipe */
 };
 
@@ -42,6 +43,7 @@ struct store {
     struct cond readers_left;
     uint32_t readers;
     bool growing;
+    struct overlay *overlay; /* changed under both locks; NULL: all is in the file */
 
     char *tables[STORE_TABLES_MAX]; /* names, in the order of their handles; under `writer` */
     struct store_marks marks;
@@ -56,9 +58,11 @@ struct store_txn {
     struct store *store;
     MDB_txn *mdb;
     bool reads;            /* and does not write */
-    bool map_full;         /* some call met a full map: the whole transaction is run again */
+    bool map_full;         /* a call met a full map or overlay: the transaction is run again */
     enum shoal_err failed; /* first failure that spoilt the transaction */
     uint64_t changes;      /* puts and deletes */
+    /* A reader's version, or NULL. A lazy writer changes a copy; its `mdb` only reads. */
+    struct overlay *overlay;
     /* Of a long reader (store_long.c); else NULL: */
     MDB_env *own;
     MDB_txn *pin;
@@ -83,6 +87,8 @@ enum shoal_err store__look_ahead(struct store_txn *txn, store_table t, enum stor
 /* A reader that has not begun; a store that is fit has them. SHOAL_ENOMEM, or as store__check_fit.
  */
 enum shoal_err store__txn_new(struct store *s, struct store_txn **out, struct errbuf *why);
+/* Under `writer`: store_flush. */
+enum shoal_err store__flush(struct store *s, struct errbuf *why);
 void store__gate_enter(struct store *s);
 void store__gate_leave(struct store *s);
 void store__long_end(struct store_txn *txn);

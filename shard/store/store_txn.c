@@ -21,7 +21,11 @@
  * store_disk.c looks whether the disk is full and nothing else went wrong.
  *
  * Room for deletes. Deleting copies pages before it frees any. So ordinary writes stop
- * STORE_RESERVE_BYTES early, in the map and on the disk, and store_write_freeing goes on. */
+ * STORE_RESERVE_BYTES early, in the map and on the disk, and store_write_freeing goes on.
+ *
+ * The overlay. Every commit flushes it first, so it always changes the file's last commit. A reader
+ * takes the overlay and then begins its transaction. If that shows a later commit, the overlay has
+ * been flushed in between, and the reader does without it. */
 #include "shard/store/store_mdb.h"
 
 #include "base/clock.h"
@@ -37,10 +41,13 @@
 
 /* How long a growth waits for readers to leave. */
 #define GROW_WAIT_NS 10000000000ull
+/* With less room than this in the map or on the disk, no write is lazy. */
+#define LAZY_ROOM_BYTES (4 * (uint64_t)STORE_RESERVE_BYTES)
 
 /* --- the gate and growth ---------------------------------------------------------------------- */
 
-void store__gate_enter(struct store *s)
+/* `overlay` may be NULL. */
+static void gate_enter(struct store *s, struct overlay **overlay)
 {
     mutex_lock(&s->gate);
     while (s->growing) { /* ends within GROW_WAIT_NS */
@@ -48,7 +55,15 @@ void store__gate_enter(struct store *s)
     }
     s->readers++;
     memory_thread.reads++;
+    if (overlay != NULL) {
+        *overlay = overlay_ref(s->overlay);
+    }
     mutex_unlock(&s->gate);
+}
+
+void store__gate_enter(struct store *s)
+{
+    gate_enter(s, NULL);
 }
 
 void store__gate_leave(struct store *s)
@@ -268,36 +283,14 @@ static enum shoal_err reserve_ensure(struct store *s, struct errbuf *why)
     return rc;
 }
 
-enum shoal_err store_write(struct store *s, store_write_fn *fn, void *arg, struct errbuf *why)
+static enum shoal_err write_freeing(struct store *s, store_write_fn *fn, void *arg,
+                                    struct errbuf *why)
 {
-    enum shoal_err rc = check_writable(s, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    mutex_lock(&s->writer);
-    rc = reserve_ensure(s, why);
-    if (rc != SHOAL_OK) {
-        goto done;
-    }
-    rc = write_growing(s, s->map_bytes_max, fn, arg, why);
-done:
-    mutex_unlock(&s->writer);
-    return rc;
-}
-
-enum shoal_err store_write_freeing(struct store *s, store_write_fn *fn, void *arg,
-                                   struct errbuf *why)
-{
-    enum shoal_err rc = check_writable(s, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
     size_t ceiling = 0;
     if (!size_add(s->map_bytes_max, store__round_to_pages(STORE_RESERVE_BYTES), &ceiling)) {
         ceiling = s->map_bytes_max;
     }
-    mutex_lock(&s->writer);
-    rc = write_growing(s, ceiling, fn, arg, why);
+    enum shoal_err rc = write_growing(s, ceiling, fn, arg, why);
     /* Whoever has filled the disk takes what is given and not used, so the steps begin small. */
     for (uint64_t step = STORE_RESERVE_BYTES / 64;
          rc == SHOAL_EFULL && step <= STORE_RESERVE_BYTES &&
@@ -306,9 +299,112 @@ enum shoal_err store_write_freeing(struct store *s, store_write_fn *fn, void *ar
         err_clear(why);
         rc = write_growing(s, ceiling, fn, arg, why);
     }
-    mutex_unlock(&s->writer);
     return rc;
 }
+
+enum shoal_err store_write(struct store *s, store_write_fn *fn, void *arg, struct errbuf *why)
+{
+    TRY(check_writable(s, why));
+    SCOPED_LOCK(&s->writer);
+    TRY(store__flush(s, why));
+    TRY(reserve_ensure(s, why));
+    return write_growing(s, s->map_bytes_max, fn, arg, why);
+}
+
+enum shoal_err store_write_freeing(struct store *s, store_write_fn *fn, void *arg,
+                                   struct errbuf *why)
+{
+    TRY(check_writable(s, why));
+    SCOPED_LOCK(&s->writer);
+    TRY(store__flush(s, why));
+    return write_freeing(s, fn, arg, why);
+}
+
+/* --- the overlay ------------------------------------------------------------------------------ */
+
+/* Takes over the reference. */
+static void replace_overlay(struct store *s, struct overlay *next)
+{
+    struct overlay *old = s->overlay;
+    mutex_lock(&s->gate);
+    s->overlay = next;
+    mutex_unlock(&s->gate);
+    overlay_unref(old);
+}
+
+static enum shoal_err put_overlay(void *arg, struct store_txn *txn, struct errbuf *why)
+{
+    const struct overlay *o = arg;
+    for (size_t i = 0; i < o->len; i++) {
+        const struct overlay_entry *e = o->entries[i];
+        const enum shoal_err rc = e->value.data == NULL
+                                      ? store_delete(txn, e->table, e->key, why)
+                                      : store_put(txn, e->table, e->key, e->value, why);
+        TRY(rc == SHOAL_ENOTFOUND ? SHOAL_OK : rc); /* It never was in the file. */
+    }
+    return SHOAL_OK;
+}
+
+enum shoal_err store__flush(struct store *s, struct errbuf *why)
+{
+    assert(mutex_is_held(&s->writer));
+    if (s->overlay != NULL) {
+        TRY(check_writable(s, why));
+        TRY(write_freeing(s, put_overlay, s->overlay, why));
+        replace_overlay(s, NULL);
+    }
+    return SHOAL_OK;
+}
+
+enum shoal_err store_flush(struct store *s, struct errbuf *why)
+{
+    SCOPED_LOCK(&s->writer);
+    return store__flush(s, why);
+}
+
+/* *is_done stays false if the transaction is to be committed to the file instead. */
+static enum shoal_err write_overlay(struct store *s, store_write_fn *fn, void *arg, bool *is_done,
+                                    struct errbuf *why)
+{
+    struct store_txn txn = { .store = s };
+    SCOPED_LOCK(&s->writer);
+    if (s->overlay != NULL && s->overlay->weight > OVERLAY_WEIGHT_MAX - OVERLAY_WEIGHT_MAX / 8) {
+        TRY(store__flush(s, why));
+    }
+    const uint64_t bytes = s->failed == SHOAL_OK ? store__bytes_named(s) : s->map_bytes_max;
+    if (bytes + LAZY_ROOM_BYTES > s->map_bytes_max ||
+        !store_disk__has_room(&s->disk, bytes, LAZY_ROOM_BYTES) ||
+        store_reserve__fill(s->disk.reserve, NULL) != SHOAL_OK ||
+        mdb_txn_begin(s->env, NULL, MDB_RDONLY, &txn.mdb) != MDB_SUCCESS) {
+        return SHOAL_OK;
+    }
+    const uint64_t commit = mdb_txn_id(txn.mdb);
+    txn.overlay = overlay_copy(s->overlay);
+    enum shoal_err rc = txn.overlay == NULL ? SHOAL_ENOMEM : fn(arg, &txn, why);
+    mdb_txn_abort(txn.mdb);
+    rc = rc != SHOAL_OK ? rc : txn.failed;
+    rc = rc != SHOAL_OK ? rc : store_disk__check_named(&s->disk, why);
+    *is_done = !txn.map_full;
+    if (rc != SHOAL_OK) {
+        overlay_unref(txn.overlay);
+        return *is_done ? rc : SHOAL_OK;
+    }
+    txn.overlay->commit = commit;
+    replace_overlay(s, txn.overlay);
+    return SHOAL_OK;
+}
+
+enum shoal_err store_write_lazily(struct store *s, store_write_fn *fn, void *arg,
+                                  struct errbuf *why)
+{
+    bool is_done = false;
+    TRY(check_writable(s, why));
+    TRY(write_overlay(s, fn, arg, &is_done, why));
+    err_clear(why);
+    return is_done ? SHOAL_OK : store_write(s, fn, arg, why);
+}
+
+/* --- readers ---------------------------------------------------------------------------------- */
 
 enum shoal_err store__txn_new(struct store *s, struct store_txn **out, struct errbuf *why)
 {
@@ -330,8 +426,12 @@ enum shoal_err store_read_begin(struct store *s, struct store_txn **out, struct 
     if (rc != SHOAL_OK) {
         return rc;
     }
-    store__gate_enter(s);
+    gate_enter(s, &txn->overlay);
     const int mrc = mdb_txn_begin(s->env, NULL, MDB_RDONLY, &txn->mdb);
+    if (txn->overlay != NULL &&
+        (mrc != MDB_SUCCESS || mdb_txn_id(txn->mdb) != txn->overlay->commit)) {
+        overlay_unref(TAKE(txn->overlay));
+    }
     if (mrc != MDB_SUCCESS) {
         store__gate_leave(s);
         mem_free(txn);
@@ -352,6 +452,7 @@ void store_read_end(struct store_txn *txn)
         mdb_txn_abort(txn->mdb);
         store__gate_leave(txn->store);
     }
+    overlay_unref(txn->overlay);
     mem_free(txn);
 }
 

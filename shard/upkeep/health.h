@@ -24,6 +24,7 @@ struct health {
     /* Set while the shard is opened, and immutable from then on. */
     uint32_t lost_segments; /* could not be opened */
     uint64_t lost_points;   /* have their vectors there */
+    bool lacks_writes;      /* The log has some that cannot be applied without those segments. */
 
     atomic_bool damaged; /* a segment was found damaged since the shard was opened */
     atomic_bool corrupt; /* anything was, also what leaves the rest in service */
