@@ -7,7 +7,7 @@
 
 /* --- waiting ---------------------------------------------------------------------------------- */
 
-void local__tell_answer(struct local_store *l)
+void local__tell_answer(struct limiter *l)
 {
     mutex_lock(&l->wait_mutex);
     l->answers++;
@@ -15,31 +15,27 @@ void local__tell_answer(struct local_store *l)
     mutex_unlock(&l->wait_mutex);
 }
 
-uint64_t local__answers(struct limiter *limiter)
+uint64_t limiter_answers(struct limiter *l)
 {
-    return atomic_load_explicit(&local__of(limiter)->answers, memory_order_acquire);
+    return atomic_load_explicit(&l->answers, memory_order_acquire);
 }
 
-void local__await(struct limiter *limiter, const struct clock *clock, uint64_t seen,
-                  uint64_t until_ns)
+void limiter_await(struct limiter *l, const struct clock *clock, uint64_t seen, uint64_t until_ns)
 {
-    struct local_store *l = local__of(limiter);
     mutex_lock(&l->wait_mutex);
     while (l->answers == seen && clock_wait_until(clock, &l->answered, &l->wait_mutex, until_ns)) {
     }
     mutex_unlock(&l->wait_mutex);
 }
 
-void limiter_set_lease_job(struct limiter *limiter, struct job *job)
+void limiter_set_lease_job(struct limiter *l, struct job *job)
 {
-    struct local_store *l = local__of(limiter);
     SCOPED_LOCK(&l->wait_mutex);
     l->lease_job = job;
 }
 
-void limiter_set_gateways(struct limiter *limiter, size_t gateways)
+void limiter_set_gateways(struct limiter *l, size_t gateways)
 {
-    struct local_store *l = local__of(limiter);
     assert(gateways > 0);
     atomic_store_explicit(&l->gateways, gateways, memory_order_relaxed);
 }
@@ -93,10 +89,9 @@ static bool is_quiet(const struct local_bucket *p)
     return quiet;
 }
 
-size_t limiter_lease_asks(struct limiter *limiter, uint64_t now_ns, struct lease_place *places,
+size_t limiter_lease_asks(struct limiter *l, uint64_t now_ns, struct lease_place *places,
                           struct lease_ask *asks, size_t max)
 {
-    struct local_store *l = local__of(limiter);
     size_t n = 0;
     for (size_t i = 0; i <= l->stripes_len && n < max; i++) {
         struct local_stripe *s = &l->stripes[i];
@@ -114,7 +109,7 @@ size_t limiter_lease_asks(struct limiter *limiter, uint64_t now_ns, struct lease
     return n;
 }
 
-struct local_bucket *local__find_place(struct local_store *l, uint64_t hash, uint64_t serial,
+struct local_bucket *local__find_place(struct limiter *l, uint64_t hash, uint64_t serial,
                                        struct local_stripe **stripe)
 {
     struct local_stripe *const stripes[] = { &l->stripes[hash & (l->stripes_len - 1)], l->spill };
@@ -130,10 +125,9 @@ struct local_bucket *local__find_place(struct local_store *l, uint64_t hash, uin
     return NULL;
 }
 
-void limiter_lease_answer(struct limiter *limiter, const struct lease_place *place,
+void limiter_lease_answer(struct limiter *l, const struct lease_place *place,
                           const struct lease_reply *reply, uint64_t now_ns)
 {
-    struct local_store *l = local__of(limiter);
     struct local_stripe *s = NULL;
     struct local_bucket *p = local__find_place(l, place->hash, place->serial, &s);
     if (p != NULL) {

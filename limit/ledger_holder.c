@@ -100,10 +100,9 @@ static void ask_stripe(struct ledger_round *r, struct local_stripe *s)
     mutex_unlock(&s->mutex);
 }
 
-size_t limiter_ledger_asks(struct limiter *limiter, uint64_t now_ns, uint64_t now_s, bool all,
+size_t limiter_ledger_asks(struct limiter *l, uint64_t now_ns, uint64_t now_s, bool all,
                            struct ledger_place *places, struct ledger_ask *asks, size_t max)
 {
-    struct local_store *l = local__of(limiter);
     struct ledger_round r = {
         .now_ns = now_ns, .now_s = now_s, .all = all, .places = places, .asks = asks, .max = max
     };
@@ -113,10 +112,9 @@ size_t limiter_ledger_asks(struct limiter *limiter, uint64_t now_ns, uint64_t no
     return r.len;
 }
 
-void limiter_ledger_answer(struct limiter *limiter, const struct ledger_place *place,
+void limiter_ledger_answer(struct limiter *l, const struct ledger_place *place,
                            const struct ledger_grant *grant, uint64_t ends_ns, uint64_t now_ns)
 {
-    struct local_store *l = local__of(limiter);
     struct local_stripe *s = NULL;
     struct local_bucket *p = local__find_place(l, place->hash, place->serial, &s);
     assert(p != NULL); /* one that has asked is not forgotten */
@@ -128,9 +126,8 @@ void limiter_ledger_answer(struct limiter *limiter, const struct ledger_place *p
     local__tell_answer(l);
 }
 
-void limiter_set_ledger_job(struct limiter *limiter, struct job *job)
+void limiter_set_ledger_job(struct limiter *l, struct job *job)
 {
-    struct local_store *l = local__of(limiter);
     SCOPED_LOCK(&l->wait_mutex);
     l->ledger_job = job;
 }

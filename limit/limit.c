@@ -1,9 +1,9 @@
-/* The public calls: what holds for every store is settled here, the rest is the store's. */
+/* The public calls: their arguments are settled here, the rest is the store's. */
 #include "limit/limit.h"
 
 #include "limit/algorithm.h"
+#include "limit/local_store.h"
 #include "limit/refusals.h"
-#include "limit/store.h"
 
 #include <assert.h>
 
@@ -93,7 +93,7 @@ enum shoal_err limiter_check(struct limiter *l, const struct limit_who *who,
         return SHOAL_OK;
     }
     const struct limit_who cut = who_of(who);
-    enum shoal_err rc = l->ops->check(l, &cut, cost, time_of(now_ns), out);
+    enum shoal_err rc = local__check(l, &cut, cost, time_of(now_ns), out);
     if (rc != SHOAL_OK) {
         decide_nothing(out, false);
         return rc;
@@ -111,39 +111,17 @@ void limiter_settle(struct limiter *l, const struct limit_who *who,
 {
     if (reservation->charged != 0) {
         const struct limit_who cut = who_of(who);
-        l->ops->settle(l, &cut, reservation, actual, time_of(now_ns));
+        local__settle(l, &cut, reservation, actual, time_of(now_ns));
     }
     *reservation = (struct limit_reservation){ 0 };
 }
 
-uint64_t limiter_answers(struct limiter *l)
-{
-    return l->ops->answers(l);
-}
-
-void limiter_await(struct limiter *l, const struct clock *clock, uint64_t seen, uint64_t until_ns)
-{
-    l->ops->await(l, clock, seen, until_ns);
-}
-
 void limiter_uses(struct limiter *l, uint64_t now_ns, struct limit_uses *uses)
 {
-    l->ops->uses(l, time_of(now_ns), uses);
+    local__uses(l, time_of(now_ns), uses);
 }
 
 const struct limit_rules *limiter_rules(const struct limiter *l)
 {
     return &l->rules;
-}
-
-size_t limiter_tenants(struct limiter *l)
-{
-    return l->ops->tenants(l);
-}
-
-void limiter_free(struct limiter *l)
-{
-    if (l != NULL) {
-        l->ops->free(l);
-    }
 }

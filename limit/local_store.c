@@ -53,7 +53,7 @@
 /* --- places ----------------------------------------------------------------------------------- */
 
 /* Takes one of the places there are for all. */
-static bool reserve(struct local_store *l)
+static bool reserve(struct limiter *l)
 {
     size_t n = atomic_load_explicit(&l->tenants, memory_order_relaxed);
     do {
@@ -76,9 +76,9 @@ static struct bucket_id shared_id(const struct bucket_id *of)
     return id;
 }
 
-static struct local_bucket *bucket_new(struct local_store *l, const struct bucket_id *id)
+static struct local_bucket *bucket_new(struct limiter *l, const struct bucket_id *id)
 {
-    struct local_bucket *p = stripe__bucket_new(id, &l->limiter.rules);
+    struct local_bucket *p = stripe__bucket_new(id, &l->rules);
     if (p != NULL) {
         p->serial = atomic_fetch_add_explicit(&l->serials, 1, memory_order_relaxed);
     }
@@ -87,17 +87,17 @@ static struct local_bucket *bucket_new(struct local_store *l, const struct bucke
 
 /* The account that is shared by those without a place who are like this one; NULL when there is
  * none yet. */
-static struct local_bucket *shared_find(struct local_store *l, const struct bucket_id *of)
+static struct local_bucket *shared_find(struct limiter *l, const struct bucket_id *of)
 {
     assert(mutex_is_held(&l->spill->mutex));
-    if (of->rules == &l->limiter.rules && of->gateways == 1) {
+    if (of->rules == &l->rules && of->gateways == 1) {
         return l->shared;
     }
     const struct bucket_id id = shared_id(of);
     return l->spill->heap_len > 0 ? stripe__find(l->spill, &id) : NULL;
 }
 
-static enum shoal_err shared_get(struct local_store *l, const struct bucket_id *of,
+static enum shoal_err shared_get(struct limiter *l, const struct bucket_id *of,
                                  struct local_bucket **out)
 {
     *out = shared_find(l, of);
@@ -118,7 +118,7 @@ static enum shoal_err shared_get(struct local_store *l, const struct bucket_id *
     return SHOAL_OK;
 }
 
-static struct local_bucket *place_new(struct local_store *l, const struct bucket_id *id)
+static struct local_bucket *place_new(struct limiter *l, const struct bucket_id *id)
 {
     struct local_bucket *p = bucket_new(l, id);
     if (p == NULL) {
@@ -135,7 +135,7 @@ static struct local_bucket *place_new(struct local_store *l, const struct bucket
     return p;
 }
 
-static enum shoal_err guest_new(struct local_store *l, struct local_stripe *s,
+static enum shoal_err guest_new(struct limiter *l, struct local_stripe *s,
                                 const struct bucket_id *id, struct local_bucket **out)
 {
     struct share_claim claim = { 0 };
@@ -159,7 +159,7 @@ static enum shoal_err guest_new(struct local_store *l, struct local_stripe *s,
 
 /* Finds the name's own place, or makes it. SHOAL_ELIMITED: there is none left for it; SHOAL_ENOMEM.
  */
-static enum shoal_err place_get(struct local_store *l, struct local_stripe *s,
+static enum shoal_err place_get(struct limiter *l, struct local_stripe *s,
                                 const struct bucket_id *id, struct local_bucket **out)
 {
     assert(mutex_is_held(&s->mutex));
@@ -186,7 +186,7 @@ static enum shoal_err place_get(struct local_store *l, struct local_stripe *s,
 
 /* All that one call works on: the accounts of its levels, under their locks. */
 struct store_visit {
-    struct local_store *store;
+    struct limiter *store;
     uint64_t now_ns; /* the latest that any of the stripes has seen */
     struct bucket_id ids[LIMIT_LEVELS_MAX];
     struct local_bucket *places[LIMIT_LEVELS_MAX]; /* NULL: the level has no rules */
@@ -199,7 +199,7 @@ struct store_visit {
 };
 
 /* A guest's rules count, too: a tenant can make up any number of them for one name. */
-static uint64_t hash_of(const struct local_store *l, const struct bucket_id *id)
+static uint64_t hash_of(const struct limiter *l, const struct bucket_id *id)
 {
     uint64_t hash = hash64_seeded(id->name.data, id->name.len, l->seed + id->kind);
     for (size_t i = 0; id->kind == LIMIT_GUEST && i < id->rules->len; i++) {
@@ -208,7 +208,7 @@ static uint64_t hash_of(const struct local_store *l, const struct bucket_id *id)
     return hash;
 }
 
-static struct local_stripe *stripe_of(const struct local_store *l, const struct bucket_id *id)
+static struct local_stripe *stripe_of(const struct limiter *l, const struct bucket_id *id)
 {
     return &l->stripes[id->hash & (l->stripes_len - 1)];
 }
@@ -273,7 +273,7 @@ static bool find_places(struct store_visit *v, size_t len)
 }
 
 /* True when a place may have become free. Called without a lock. */
-static bool make_room(struct local_store *l, uint64_t now_ns)
+static bool make_room(struct limiter *l, uint64_t now_ns)
 {
     for (size_t i = 0; i < l->stripes_len; i++) {
         struct local_stripe *s = &l->stripes[i];
@@ -329,7 +329,7 @@ static void visit_end(struct store_visit *v);
 
 /* Locks the stripes of all levels and finds or makes their accounts. On failure nothing is locked.
  */
-static enum shoal_err visit_begin(struct store_visit *v, struct local_store *l,
+static enum shoal_err visit_begin(struct store_visit *v, struct limiter *l,
                                   const struct limit_who *who, size_t gateways, uint64_t now_ns)
 {
     *v = (struct store_visit){ .store = l, .now_ns = now_ns };
@@ -338,7 +338,7 @@ static enum shoal_err visit_begin(struct store_visit *v, struct local_store *l,
         v->ids[i] = (struct bucket_id){
             .kind = level->kind,
             .name = level->name,
-            .rules = limit__rules_of(&l->limiter, level),
+            .rules = limit__rules_of(l, level),
             .gateways = gateways,
         };
         v->ids[i].hash = hash_of(l, &v->ids[i]);
@@ -421,11 +421,10 @@ static struct account account_of(const struct store_visit *v, size_t level)
                                          .states = p->account.states };
 }
 
-static enum shoal_err local_check(struct limiter *limiter, const struct limit_who *who,
-                                  const struct limit_cost *cost, uint64_t now_ns,
-                                  struct limit_decision *out)
+enum shoal_err local__check(struct limiter *l, const struct limit_who *who,
+                            const struct limit_cost *cost, uint64_t now_ns,
+                            struct limit_decision *out)
 {
-    struct local_store *l = local__of(limiter);
     const size_t gateways = atomic_load_explicit(&l->gateways, memory_order_relaxed);
     struct store_visit v;
     struct account accounts[LIMIT_LEVELS_MAX];
@@ -473,12 +472,12 @@ static void let_go(struct store_visit *v, size_t level, const struct limit_reser
     }
 }
 
-static void local_settle(struct limiter *limiter, const struct limit_who *who,
-                         const struct limit_reservation *reservation,
-                         const struct limit_cost *actual, uint64_t now_ns)
+void local__settle(struct limiter *l, const struct limit_who *who,
+                   const struct limit_reservation *reservation, const struct limit_cost *actual,
+                   uint64_t now_ns)
 {
     struct store_visit v;
-    if (visit_begin(&v, local__of(limiter), who, reservation->gateways, now_ns) != SHOAL_OK) {
+    if (visit_begin(&v, l, who, reservation->gateways, now_ns) != SHOAL_OK) {
         return; /* what was reserved stays as the cost */
     }
     for (size_t i = 0; i < who->len; i++) {
@@ -490,9 +489,8 @@ static void local_settle(struct limiter *limiter, const struct limit_who *who,
     wake_askers(&v);
 }
 
-static void local_uses(struct limiter *limiter, uint64_t now_ns, struct limit_uses *uses)
+void local__uses(struct limiter *l, uint64_t now_ns, struct limit_uses *uses)
 {
-    struct local_store *l = local__of(limiter);
     struct limit_use told[LIMIT_RULES_MAX];
     for (size_t s = 0; s < l->stripes_len; s++) {
         struct local_stripe *stripe = &l->stripes[s];
@@ -509,17 +507,18 @@ static void local_uses(struct limiter *limiter, uint64_t now_ns, struct limit_us
     }
 }
 
-static size_t local_tenants(struct limiter *limiter)
+size_t limiter_tenants(struct limiter *l)
 {
-    struct local_store *l = local__of(limiter);
     return atomic_load_explicit(&l->tenants, memory_order_relaxed) + shares_used(&l->guests);
 }
 
 /* --- life ------------------------------------------------------------------------------------- */
 
-static void local_free(struct limiter *limiter)
+void limiter_free(struct limiter *l)
 {
-    struct local_store *l = local__of(limiter);
+    if (l == NULL) {
+        return;
+    }
     for (size_t i = 0; l->stripes != NULL && i <= l->stripes_len; i++) {
         stripe__release(&l->stripes[i]);
     }
@@ -527,22 +526,11 @@ static void local_free(struct limiter *limiter)
     shares_release(&l->guests);
     mem_free(l->stripes);
     mem_free(l->shared);
-    refusals__free(l->limiter.refusals);
+    refusals__free(l->refusals);
     cond_release(&l->answered);
     mutex_release(&l->wait_mutex);
     mem_free(l);
 }
-
-static const struct limit_store_ops local_ops = {
-    .name = "local",
-    .check = local_check,
-    .settle = local_settle,
-    .answers = local__answers,
-    .await = local__await,
-    .uses = local_uses,
-    .tenants = local_tenants,
-    .free = local_free,
-};
 
 static size_t pow2_up(uint64_t n, size_t max)
 {
@@ -553,7 +541,7 @@ static size_t pow2_up(uint64_t n, size_t max)
     return p;
 }
 
-static enum shoal_err alloc_stripes(struct local_store *l)
+static enum shoal_err alloc_stripes(struct limiter *l)
 {
     l->stripes_len = pow2_up(l->tenants_max / STRIPE_NAMES_MIN, STRIPES_MAX);
     const size_t heads_len = pow2_up(l->tenants_max / l->stripes_len, HEADS_MAX);
@@ -573,9 +561,9 @@ static enum shoal_err alloc_stripes(struct local_store *l)
     return rc;
 }
 
-static enum shoal_err local_fill(struct local_store *l, const struct limiter_config *config)
+static enum shoal_err local_fill(struct limiter *l, const struct limiter_config *config)
 {
-    l->limiter = (struct limiter){ .ops = &local_ops, .rules = *config->rules };
+    l->rules = *config->rules;
     l->tenants_max = config->tenants_max;
     l->seed = rand_u64(config->rand);
     atomic_init(&l->tenants, 0);
@@ -587,10 +575,10 @@ static enum shoal_err local_fill(struct local_store *l, const struct limiter_con
     mutex_init(&l->wait_mutex);
     cond_init(&l->answered);
     if (config->metrics != NULL &&
-        refusals__new(config->metrics, &l->limiter.rules, &l->limiter.refusals) != SHOAL_OK) {
+        refusals__new(config->metrics, &l->rules, &l->refusals) != SHOAL_OK) {
         return SHOAL_ENOMEM;
     }
-    const struct bucket_id own = { .rules = &l->limiter.rules, .gateways = 1 };
+    const struct bucket_id own = { .rules = &l->rules, .gateways = 1 };
     const struct bucket_id id = shared_id(&own);
     l->shared = bucket_new(l, &id);
     return l->shared == NULL ? SHOAL_ENOMEM : alloc_stripes(l);
@@ -613,15 +601,15 @@ enum shoal_err limiter_local_new(const struct limiter_config *config, struct lim
     if (rc != SHOAL_OK) {
         return rc;
     }
-    struct local_store *l = mem_calloc(1, sizeof(*l));
+    struct limiter *l = mem_calloc(1, sizeof(*l));
     if (l == NULL) {
         return err_set(why, SHOAL_ENOMEM, "no memory for rate limits");
     }
     rc = local_fill(l, config);
     if (rc != SHOAL_OK) {
-        local_free(&l->limiter);
+        limiter_free(l);
         return err_set(why, rc, "rate limits: %s", err_text(rc));
     }
-    *out = &l->limiter;
+    *out = l;
     return SHOAL_OK;
 }

@@ -7,10 +7,11 @@
 #include "limit/store.h"
 #include "limit/stripe.h"
 
-struct local_store {
-    struct limiter limiter; /* first: they are one pointer */
+struct limiter {
     /* immutable */
-    uint64_t seed; /* nobody can choose names that fall into one chain */
+    struct limit_rules rules;
+    struct limit_refusals *refusals; /* NULL where there are no metrics */
+    uint64_t seed;                   /* nobody can choose names that fall into one chain */
     size_t tenants_max;
     size_t stripes_len; /* a power of two, without `spill` */
     struct local_stripe *stripes;
@@ -29,23 +30,35 @@ struct local_store {
     atomic_uint_fast64_t serials;
 };
 
-static inline struct local_store *local__of(struct limiter *l)
+/* The rules of a level. */
+static inline const struct limit_rules *limit__rules_of(const struct limiter *l,
+                                                        const struct limit_level *level)
 {
-    return (struct local_store *)l;
+    return level->rules != NULL ? level->rules : &l->rules;
 }
 
 /* After a change of an account others are told of it so late that the next changes are told, too.
  */
 #define LOCAL_SOON_NS UINT64_C(20000000)
 
+/* --- local_store.c --- */
+
+/* As limiter_check, with at least one rule asked. *out is filled on success only. */
+enum shoal_err local__check(struct limiter *l, const struct limit_who *who,
+                            const struct limit_cost *cost, uint64_t now_ns,
+                            struct limit_decision *out);
+/* As limiter_settle, with something charged; the reservation is emptied by the caller. */
+void local__settle(struct limiter *l, const struct limit_who *who,
+                   const struct limit_reservation *reservation, const struct limit_cost *actual,
+                   uint64_t now_ns);
+void local__uses(struct limiter *l, uint64_t now_ns, struct limit_uses *uses);
+
 /* --- lease_holder.c --- */
 
 /* Wakes the requests that wait for an answer. */
-void local__tell_answer(struct local_store *l);
+void local__tell_answer(struct limiter *l);
 /* The account of an answer, with its stripe locked; NULL: it was forgotten. */
-struct local_bucket *local__find_place(struct local_store *l, uint64_t hash, uint64_t serial,
+struct local_bucket *local__find_place(struct limiter *l, uint64_t hash, uint64_t serial,
                                        struct local_stripe **stripe);
-uint64_t local__answers(struct limiter *l);
-void local__await(struct limiter *l, const struct clock *clock, uint64_t seen, uint64_t until_ns);
 
 #endif
