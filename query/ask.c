@@ -286,10 +286,3 @@ enum shoal_err ask_take(struct ask *a, const struct query_context *ctx,
     a->len = n;
     return SHOAL_OK;
 }
-
-void ask_release(struct ask *a)
-{
-    if (a->fanout.calls != NULL) {
-        fanout_release(&a->fanout);
-    }
-}

@@ -4,7 +4,7 @@
  *     ask_search, ask_listed   makes the requests
  *     fanouts_run              of this and other asks, at the same time
  *     ask_take                 merges; the hits live in the context's arena
- *     ask_release              whatever happened
+ *     fanout_release           whatever happened
  *
  * Threads: an ask belongs to one thread. */
 #ifndef SHOAL_QUERY_ASK_H
@@ -42,6 +42,5 @@ SHOAL_MUST_CHECK enum shoal_err ask_listed(struct ask *a, const struct collectio
  * of the hits is asked again if it may have more of the best, and is waited for. */
 SHOAL_MUST_CHECK enum shoal_err ask_take(struct ask *a, const struct query_context *ctx,
                                          struct query_coverage *coverage, struct errbuf *why);
-void ask_release(struct ask *a);
 
 #endif

@@ -240,18 +240,21 @@ void fanout_run(struct fanout *f)
     fanouts_run(&f, 1);
 }
 
-void fanout_run_same(struct fanout *f, const struct shard_request *request)
+enum shoal_err fanout_ask_all(struct fanout *f, const struct collection *c,
+                              const struct query_context *ctx, const struct shard_request *request)
 {
     assert(request != NULL);
+    TRY(fanout_init(f, c, ctx));
     for (size_t i = 0; i < f->len; i++) {
         f->requests[i] = request;
     }
     fanout_run(f);
+    return SHOAL_OK;
 }
 
 void fanout_release(struct fanout *f)
 {
-    for (size_t i = 0; i < f->len; i++) {
+    for (size_t i = 0; f->calls != NULL && i < f->len; i++) {
         channel_call_release(&f->calls[i]);
     }
     memory_give(f->reserved_bytes);

@@ -30,11 +30,14 @@ uint64_t fanout_deadline(const struct collection *c, const struct query_context 
 enum shoal_err fanout_init(struct fanout *f, const struct collection *c,
                            const struct query_context *ctx);
 void fanout_run(struct fanout *f);
-/* One request to all. */
-void fanout_run_same(struct fanout *f, const struct shard_request *request);
+/* Initialises it, and runs one request on all shards. SHOAL_ENOMEM. */
+enum shoal_err fanout_ask_all(struct fanout *f, const struct collection *c,
+                              const struct query_context *ctx, const struct shard_request *request);
 /* Several at the same time, of one collection. */
 void fanouts_run(struct fanout *const *list, size_t len);
+/* A zeroed one is fine. */
 void fanout_release(struct fanout *f);
+SCOPE_VALUE(struct fanout, fanout_release);
 
 static inline bool fanout_asked(const struct fanout *f, size_t shard)
 {

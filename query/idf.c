@@ -9,24 +9,6 @@
 #include <stdlib.h>
 
 /* Sums over the shards that answer: their rows stand for all. */
-static enum shoal_err add_up(const struct fanout *f, size_t len, uint64_t *rows, uint64_t *counts,
-                             struct errbuf *why)
-{
-    size_t answered = 0;
-    for (size_t s = 0; s < f->len; s++) {
-        const struct shard_answer *r = &f->calls[s].result;
-        if (r->rc != SHOAL_OK) {
-            continue;
-        }
-        answered++;
-        *rows += r->terms.rows;
-        for (size_t i = 0; i < len; i++) {
-            counts[i] += r->terms.counts[i];
-        }
-    }
-    return answered > 0 ? SHOAL_OK : fanout_first_error(f, why);
-}
-
 static enum shoal_err count_terms(const struct collection *c, const struct query_context *ctx,
                                   const struct shard_count_terms *q, uint64_t *rows,
                                   uint64_t *counts, struct errbuf *why)
@@ -35,15 +17,21 @@ static enum shoal_err count_terms(const struct collection *c, const struct query
                                            .deadline_ns = fanout_deadline(c, ctx),
                                            .trace_id = ctx->trace_id,
                                            .terms = *q };
-    struct fanout f;
-    enum shoal_err rc = fanout_init(&f, c, ctx);
-    if (rc != SHOAL_OK) {
-        return rc;
+    SCOPED(fanout_release) struct fanout f = { 0 };
+    TRY(fanout_ask_all(&f, c, ctx, &request));
+    size_t answered = 0;
+    for (size_t s = 0; s < f.len; s++) {
+        const struct shard_answer *r = &f.calls[s].result;
+        if (r->rc != SHOAL_OK) {
+            continue;
+        }
+        answered++;
+        *rows += r->terms.rows;
+        for (size_t i = 0; i < q->len; i++) {
+            counts[i] += r->terms.counts[i];
+        }
     }
-    fanout_run_same(&f, &request);
-    rc = add_up(&f, q->len, rows, counts, why);
-    fanout_release(&f);
-    return rc;
+    return answered > 0 ? SHOAL_OK : fanout_first_error(&f, why);
 }
 
 /* --- the indices of all vectors --------------------------------------------------------------- */

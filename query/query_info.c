@@ -91,24 +91,26 @@ static const char *failure_of(const struct fanout *f, size_t s)
     return strncmp(text, id, (size_t)len) == 0 ? text + len : text;
 }
 
-static enum shoal_err add_up(struct fanout *f, const struct query_context *ctx,
-                             struct query_info *out, struct errbuf *why)
+enum shoal_err query_info(const struct collection *c, const struct query_context *ctx,
+                          struct query_info *out, struct errbuf *why)
 {
+    *out = (struct query_info){ 0 };
     const struct shard_request request = { .kind = SHARD_INFO,
                                            .deadline_ns = ctx->deadline_ns,
                                            .trace_id = ctx->trace_id };
-    struct query_shard_info *shards = arena_array(ctx->arena, f->len, sizeof(*shards));
+    struct query_shard_info *shards = arena_array(ctx->arena, c->shards_len, sizeof(*shards));
     if (shards == NULL) {
         return SHOAL_ENOMEM;
     }
-    fanout_run_same(f, &request);
+    SCOPED(fanout_release) struct fanout f = { 0 };
+    TRY(fanout_ask_all(&f, c, ctx, &request));
     out->shards = shards;
-    coverage_begin(&out->coverage, f->collection, false);
+    coverage_begin(&out->coverage, c, false);
     out->sum.revision = UINT64_MAX;
-    size_t worst = f->len; /* of those without an answer */
-    for (size_t s = 0; s < f->len; s++) {
-        const struct shard_answer *r = &f->calls[s].result;
-        shards[s] = (struct query_shard_info){ .id = f->collection->shards[s].id,
+    size_t worst = f.len; /* of those without an answer */
+    for (size_t s = 0; s < f.len; s++) {
+        const struct shard_answer *r = &f.calls[s].result;
+        shards[s] = (struct query_shard_info){ .id = c->shards[s].id,
                                                .answered = r->rc == SHOAL_OK };
         if (r->rc == SHOAL_OK) {
             shards[s].info = r->info;
@@ -120,70 +122,44 @@ static enum shoal_err add_up(struct fanout *f, const struct query_context *ctx,
         }
         coverage_lose(&out->coverage, s);
         shards[s].info.status = patience_helps((int)r->rc) ? SHARD_GREEN : SHARD_RED;
-        if (worst == f->len || shards[s].info.status > shards[worst].info.status) {
+        if (worst == f.len || shards[s].info.status > shards[worst].info.status) {
             worst = s;
         }
     }
-    coverage_end(&out->coverage, f->collection);
-    if (worst == f->len || out->sum.status == SHARD_RED) {
+    coverage_end(&out->coverage, c);
+    if (worst == f.len || out->sum.status == SHARD_RED) {
         return SHOAL_OK;
     }
     out->sum.status = SHARD_RED;
     snprintf(out->sum.trouble, sizeof(out->sum.trouble), "shard %zu: %.200s", worst,
-             failure_of(f, worst));
+             failure_of(&f, worst));
     if (out->coverage.answered > 0) {
         return SHOAL_OK;
     }
     /* A part of a collection does not know the numbers of its shards. */
-    return f->collection->whole != NULL ? fanout_error(f, worst, why)
-                                        : err_set(why, fanout_error(f, worst, NULL),
-                                                  "shard %zu: %s", worst, failure_of(f, worst));
+    return c->whole != NULL ? fanout_error(&f, worst, why)
+                            : err_set(why, fanout_error(&f, worst, NULL), "shard %zu: %s", worst,
+                                      failure_of(&f, worst));
 }
 
 /* --- maintenance ------------------------------------------------------------------------------ */
 
-static enum shoal_err ask_all(struct fanout *f, const struct query_context *ctx,
-                              enum shard_request_kind kind, struct errbuf *why)
+enum shoal_err query_maintain(const struct collection *c, const struct query_context *ctx,
+                              enum query_maintenance what, struct errbuf *why)
 {
-    const struct shard_request request = { .kind = kind,
+    const struct shard_request request = { .kind = what == QUERY_OPTIMIZE ? SHARD_OPTIMIZE
+                                                                          : SHARD_VERIFY,
                                            .deadline_ns = ctx->deadline_ns,
                                            .trace_id = ctx->trace_id };
-    fanout_run_same(f, &request);
-    for (size_t s = 0; s < f->len; s++) {
-        const struct shard_answer *r = &f->calls[s].result;
+    SCOPED(fanout_release) struct fanout f = { 0 };
+    TRY(fanout_ask_all(&f, c, ctx, &request));
+    for (size_t s = 0; s < f.len; s++) {
+        const struct shard_answer *r = &f.calls[s].result;
         if (r->rc != SHOAL_OK) {
-            return err_set(why, r->rc, "shard %" PRIu64 ": %s", f->collection->shards[s].id,
-                           failure_of(f, s));
+            return err_set(why, r->rc, "shard %" PRIu64 ": %s", c->shards[s].id, failure_of(&f, s));
         }
     }
     return SHOAL_OK;
 }
 
-enum shoal_err query_maintain(const struct collection *c, const struct query_context *ctx,
-                              enum query_maintenance what, struct errbuf *why)
-{
-    struct fanout f;
-    enum shoal_err rc = fanout_init(&f, c, ctx);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    rc = ask_all(&f, ctx, what == QUERY_OPTIMIZE ? SHARD_OPTIMIZE : SHARD_VERIFY, why);
-    fanout_release(&f);
-    return rc;
-}
-
 /* --- info ------------------------------------------------------------------------------------- */
-
-enum shoal_err query_info(const struct collection *c, const struct query_context *ctx,
-                          struct query_info *out, struct errbuf *why)
-{
-    *out = (struct query_info){ 0 };
-    struct fanout f;
-    enum shoal_err rc = fanout_init(&f, c, ctx);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    rc = add_up(&f, ctx, out, why);
-    fanout_release(&f);
-    return rc;
-}

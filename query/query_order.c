@@ -39,7 +39,7 @@ static bool is_repeat(const struct query_ordered *page, const struct shard_recor
            order_value_compare(&page->values[page->len - 1], value) == 0;
 }
 
-static enum shoal_err order(struct fanout *f, const struct query_context *ctx,
+static enum shoal_err order(const struct collection *c, const struct query_context *ctx,
                             const struct shard_order *q, struct query_ordered *out,
                             struct errbuf *why)
 {
@@ -49,30 +49,26 @@ static enum shoal_err order(struct fanout *f, const struct query_context *ctx,
         .trace_id = ctx->trace_id,
         .order = *q,
     };
-    enum shoal_err rc = query__run_same(f, &request, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    size_t *place = arena_array(ctx->arena, f->len, sizeof(*place));
+    SCOPED(fanout_release) struct fanout f = { 0 };
+    TRY(fanout_ask_all(&f, c, ctx, &request));
+    TRY(fanout_first_error(&f, why));
+    size_t *place = arena_array(ctx->arena, f.len, sizeof(*place));
     out->records = arena_array(ctx->arena, q->limit, sizeof(*out->records));
     out->values = arena_array(ctx->arena, q->limit, sizeof(*out->values));
     if (place == NULL || out->records == NULL || out->values == NULL) {
         return SHOAL_ENOMEM;
     }
     while (out->len < q->limit) {
-        const size_t s = first_shard(f, place, q->descending);
-        if (s == f->len) {
+        const size_t s = first_shard(&f, place, q->descending);
+        if (s == f.len) {
             break;
         }
-        const struct shard_answer *r = &f->calls[s].result;
+        const struct shard_answer *r = &f.calls[s].result;
         const size_t at = place[s]++;
         if (is_repeat(out, &r->records[at], &r->orders[at])) {
             continue;
         }
-        rc = query__copy_record(ctx, f->collection, s, &r->records[at], &out->records[out->len]);
-        if (rc != SHOAL_OK) {
-            return rc;
-        }
+        TRY(query__copy_record(ctx, c, s, &r->records[at], &out->records[out->len]));
         out->values[out->len++] = r->orders[at];
     }
     return SHOAL_OK;
@@ -88,13 +84,7 @@ enum shoal_err query_order(const struct collection *c, const struct query_contex
     }
     struct shard_order bounded = *q;
     bounded.limit = q->limit < OP_POINTS_MAX ? q->limit : OP_POINTS_MAX;
-    struct fanout f;
-    enum shoal_err rc = fanout_init(&f, c, ctx);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    rc = order(&f, ctx, &bounded, out, why);
-    fanout_release(&f);
+    const enum shoal_err rc = order(c, ctx, &bounded, out, why);
     if (rc != SHOAL_OK) {
         return rc;
     }

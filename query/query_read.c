@@ -1,5 +1,6 @@
 /* Reads by id: fetch, scroll, count. */
 #include "query/query_read.h"
+#include "base/array.h"
 #include "base/hash_map.h"
 #include "query/fanout.h"
 #include "query/query.h"
@@ -107,28 +108,30 @@ static enum shoal_err place_records(const struct collection *c, const struct que
     return SHOAL_OK;
 }
 
-static enum shoal_err fetch(struct fanout *f, const struct query_context *ctx,
-                            const struct query_points *points, const struct shard_fetch *what,
-                            struct query_coverage *coverage, struct query_records *out,
-                            struct errbuf *why)
+static enum shoal_err fetch_once(const struct collection *c, const struct query_context *ctx,
+                                 const struct query_points *points, const struct shard_fetch *what,
+                                 struct query_coverage *coverage, struct query_records *out,
+                                 struct errbuf *why)
 {
+    *out = (struct query_records){ 0 };
+    SCOPED(fanout_release) struct fanout f = { 0 };
     struct query_split split;
     struct shard_record *by_place = arena_array(ctx->arena, points->len, sizeof(*by_place));
-    if (by_place == NULL || query__split(f->collection, ctx, points, &split) != SHOAL_OK) {
+    if (by_place == NULL || fanout_init(&f, c, ctx) != SHOAL_OK ||
+        query__split(c, ctx, points, &split) != SHOAL_OK) {
         return SHOAL_ENOMEM;
     }
-    const uint64_t deadline_ns = coverage == NULL ? ctx->deadline_ns
-                                                  : fanout_deadline(f->collection, ctx);
-    enum shoal_err rc = run_fetch(f, ctx, &split, what, deadline_ns);
+    const uint64_t deadline_ns = coverage == NULL ? ctx->deadline_ns : fanout_deadline(c, ctx);
+    enum shoal_err rc = run_fetch(&f, ctx, &split, what, deadline_ns);
     if (rc != SHOAL_OK) {
         return rc;
     }
-    rc = fanout_judge(f, coverage, why);
+    rc = fanout_judge(&f, coverage, why);
     if (rc != SHOAL_OK) {
         return rc;
     }
-    for (size_t s = 0; s < f->len; s++) {
-        rc = place_records(f->collection, ctx, &f->calls[s].result, &split, s, by_place);
+    for (size_t s = 0; s < f.len; s++) {
+        rc = place_records(c, ctx, &f.calls[s].result, &split, s, by_place);
         if (rc != SHOAL_OK) {
             return rc;
         }
@@ -202,22 +205,6 @@ enum shoal_err query__copy_record(const struct query_context *ctx, const struct 
     }
     return from->vectors != NULL ? copy_vectors(ctx, from->vectors, &c->schema, &to->vectors)
                                  : SHOAL_OK;
-}
-
-static enum shoal_err fetch_once(const struct collection *c, const struct query_context *ctx,
-                                 const struct query_points *points, const struct shard_fetch *what,
-                                 struct query_coverage *coverage, struct query_records *out,
-                                 struct errbuf *why)
-{
-    *out = (struct query_records){ 0 };
-    struct fanout f;
-    enum shoal_err rc = fanout_init(&f, c, ctx);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    rc = fetch(&f, ctx, points, what, coverage, out, why);
-    fanout_release(&f);
-    return rc;
 }
 
 /* The records of points that changed since they were found are replaced by those that a fetch with
@@ -331,13 +318,6 @@ enum shoal_err query_fetch(const struct collection *c, const struct query_contex
 
 /* --- scroll --------------------------------------------------------------------------------- */
 
-enum shoal_err query__run_same(struct fanout *f, const struct shard_request *request,
-                               struct errbuf *why)
-{
-    fanout_run_same(f, request);
-    return fanout_first_error(f, why);
-}
-
 /* The shard whose next record has the smallest id; len when every page is used up. */
 static size_t shard_with_smallest_id(const struct fanout *f, const size_t *place)
 {
@@ -367,33 +347,34 @@ static void find_next(const struct fanout *f, const size_t *place, struct query_
     }
 }
 
-static enum shoal_err scroll(struct fanout *f, const struct query_context *ctx,
-                             const struct shard_scroll *q, struct query_records *out,
-                             struct errbuf *why)
+/* At most OP_POINTS_MAX records: what one message carries. */
+static enum shoal_err scroll_page(const struct collection *c, const struct query_context *ctx,
+                                  const struct shard_scroll *q, struct query_records *out,
+                                  struct errbuf *why)
 {
+    *out = (struct query_records){ 0 };
     const struct shard_request request = {
         .kind = SHARD_SCROLL,
         .deadline_ns = ctx->deadline_ns,
         .trace_id = ctx->trace_id,
         .scroll = *q,
     };
-    enum shoal_err rc = query__run_same(f, &request, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
+    SCOPED(fanout_release) struct fanout f = { 0 };
+    TRY(fanout_ask_all(&f, c, ctx, &request));
+    TRY(fanout_first_error(&f, why));
     size_t came = 0;
-    for (size_t s = 0; s < f->len; s++) {
-        came += f->calls[s].result.len;
+    for (size_t s = 0; s < f.len; s++) {
+        came += f.calls[s].result.len;
     }
-    size_t *place = arena_array(ctx->arena, f->len, sizeof(*place));
+    size_t *place = arena_array(ctx->arena, f.len, sizeof(*place));
     out->records = arena_array(ctx->arena, came < q->limit ? came : q->limit,
                                sizeof(*out->records));
     if (place == NULL || out->records == NULL) {
         return SHOAL_ENOMEM;
     }
-    for (size_t s = shard_with_smallest_id(f, place); s < f->len;
-         s = shard_with_smallest_id(f, place)) {
-        const struct shard_record *record = &f->calls[s].result.records[place[s]];
+    for (size_t s = shard_with_smallest_id(&f, place); s < f.len;
+         s = shard_with_smallest_id(&f, place)) {
+        const struct shard_record *record = &f.calls[s].result.records[place[s]];
         const bool again = out->len > 0 &&
                            point_id_compare(&record->id, &out->records[out->len - 1].id) == 0;
         if (!again && out->len == q->limit) {
@@ -403,51 +384,10 @@ static enum shoal_err scroll(struct fanout *f, const struct query_context *ctx,
         if (again) {
             continue; /* of one id in several groups the first counts */
         }
-        rc = query__copy_record(ctx, f->collection, s, record, &out->records[out->len++]);
-        if (rc != SHOAL_OK) {
-            return rc;
-        }
+        TRY(query__copy_record(ctx, c, s, record, &out->records[out->len++]));
     }
-    find_next(f, place, out);
-    return SHOAL_OK;
-}
-
-/* At most OP_POINTS_MAX records: what one message carries. */
-static enum shoal_err scroll_page(const struct collection *c, const struct query_context *ctx,
-                                  const struct shard_scroll *q, struct query_records *out,
-                                  struct errbuf *why)
-{
-    *out = (struct query_records){ 0 };
-    struct fanout f;
-    enum shoal_err rc = fanout_init(&f, c, ctx);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    rc = scroll(&f, ctx, q, out, why);
-    fanout_release(&f);
-    assert(rc != SHOAL_OK || out->len <= q->limit);
-    return rc;
-}
-
-/* Behind the `*room` records there is place for; the arena frees nothing, so it doubles. */
-static enum shoal_err append_page(const struct query_context *ctx, const struct query_records *page,
-                                  struct query_records *all, size_t *room)
-{
-    if (page->len > *room - all->len) {
-        *room = 2 * (all->len + page->len);
-        struct shard_record *grown = arena_array(ctx->arena, *room, sizeof(*grown));
-        if (grown == NULL) {
-            return SHOAL_ENOMEM;
-        }
-        memcpy(grown, all->records, all->len * sizeof(*grown));
-        all->records = grown;
-    }
-    if (page->len > 0) {
-        memcpy(all->records + all->len, page->records, page->len * sizeof(*page->records));
-    }
-    all->len += page->len;
-    all->has_next = page->has_next;
-    all->next = page->next;
+    find_next(&f, place, out);
+    assert(out->len <= q->limit);
     return SHOAL_OK;
 }
 
@@ -473,7 +413,10 @@ enum shoal_err query_scroll(const struct collection *c, const struct query_conte
         if (rc != SHOAL_OK) {
             return rc;
         }
-        rc = append_page(ctx, &page, out, &room);
+        rc = ARRAY_SPLICE(ctx->arena, out->records, out->len, &room, out->len, page.records,
+                          page.len);
+        out->has_next = page.has_next;
+        out->next = page.next;
     }
     return rc;
 }
@@ -491,25 +434,17 @@ enum shoal_err query_count_or_estimate(const struct collection *c, const struct 
                                        struct errbuf *why)
 {
     *out = 0;
-    struct fanout f;
-    enum shoal_err rc = fanout_init(&f, c, ctx);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
     const struct shard_request request = {
         .kind = SHARD_COUNT,
         .deadline_ns = ctx->deadline_ns,
         .trace_id = ctx->trace_id,
         .count = { .filter = filter, .may_estimate = !exact && c->own == NULL },
     };
-    rc = query__run_same(&f, &request, why);
-    if (rc != SHOAL_OK) {
-        goto done;
-    }
+    SCOPED(fanout_release) struct fanout f = { 0 };
+    TRY(fanout_ask_all(&f, c, ctx, &request));
+    TRY(fanout_first_error(&f, why));
     for (size_t s = 0; s < f.len; s++) {
         *out += f.calls[s].result.count;
     }
-done:
-    fanout_release(&f);
-    return rc;
+    return SHOAL_OK;
 }

@@ -55,10 +55,4 @@ enum shoal_err query__fetch_partial(const struct collection *c, const struct que
 enum shoal_err query__drop_repeats(const struct query_context *ctx, struct point_id *ids,
                                    size_t *len, size_t *places);
 
-struct fanout;
-
-/* The same request to every shard; the first failure fails it. */
-enum shoal_err query__run_same(struct fanout *f, const struct shard_request *request,
-                               struct errbuf *why);
-
 #endif

@@ -1,27 +1,8 @@
 #include "query/segments.h"
 
+#include "base/array.h"
 #include "base/json/json_literal.h"
 #include "query/fanout.h"
-
-static enum shoal_err keep(const struct query_context *ctx, const struct fanout *f,
-                           struct query_segments *out)
-{
-    for (size_t s = 0; s < f->len; s++) {
-        const struct shard_answer *r = &f->calls[s].result;
-        const size_t len = r->rc == SHOAL_OK ? r->len : 0;
-        struct shard_segment *list = arena_array(ctx->arena, len, sizeof(*list));
-        if (list == NULL) {
-            return SHOAL_ENOMEM;
-        }
-        if (len > 0) {
-            memcpy(list, r->segments, len * sizeof(*list));
-        }
-        out[s] = (struct query_segments){ .shard = f->collection->shards[s].id,
-                                          .list = list,
-                                          .len = len };
-    }
-    return SHOAL_OK;
-}
 
 enum shoal_err query_segments(const struct collection *c, const struct query_context *ctx,
                               struct query_segments **out, struct errbuf *why)
@@ -29,27 +10,22 @@ enum shoal_err query_segments(const struct collection *c, const struct query_con
     const struct shard_request request = { .kind = SHARD_SEGMENTS,
                                            .deadline_ns = ctx->deadline_ns,
                                            .trace_id = ctx->trace_id };
-    struct fanout f;
     *out = NULL;
-    enum shoal_err rc = fanout_init(&f, c, ctx);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    fanout_run_same(&f, &request);
-    struct query_segments *list = arena_array(ctx->arena, f.len, sizeof(*list));
-    rc = list == NULL ? SHOAL_ENOMEM : keep(ctx, &f, list);
-    if (rc != SHOAL_OK) {
-        goto done;
-    }
+    SCOPED(fanout_release) struct fanout f = { 0 };
+    TRY(fanout_ask_all(&f, c, ctx, &request));
+    struct query_segments *all = arena_array(ctx->arena, f.len, sizeof(*all));
     size_t answered = 0;
+    TRY_ALLOC(all);
     for (size_t s = 0; s < f.len; s++) {
-        answered += list[s].len > 0;
+        const struct shard_answer *r = &f.calls[s].result;
+        all[s].shard = c->shards[s].id;
+        TRY(ARRAY_SPLICE(ctx->arena, all[s].list, all[s].len, NULL, 0, r->segments,
+                         r->rc == SHOAL_OK ? r->len : 0));
+        answered += all[s].len > 0;
     }
-    rc = answered == 0 ? fanout_first_error(&f, why) : SHOAL_OK;
-    *out = rc == SHOAL_OK ? list : NULL;
-done:
-    fanout_release(&f);
-    return rc;
+    TRY(answered == 0 ? fanout_first_error(&f, why) : SHOAL_OK);
+    *out = all;
+    return SHOAL_OK;
 }
 
 /* --- JSON ------------------------------------------------------------------------------------- */

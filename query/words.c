@@ -9,17 +9,24 @@
 
 /* Sums over the shards that answer: their texts stand for all. While an index is being replaced,
  * shards may cut the query differently, and the words of the first one count. */
-static enum shoal_err add_up(const struct fanout *f, const struct query_context *ctx,
-                             struct shard_words *all, struct errbuf *why)
+static enum shoal_err count_words(const struct collection *c, const struct query_context *ctx,
+                                  const struct query_text *text, struct shard_words *all,
+                                  struct errbuf *why)
 {
+    const struct shard_request request = { .kind = SHARD_WORDS,
+                                           .deadline_ns = fanout_deadline(c, ctx),
+                                           .trace_id = ctx->trace_id,
+                                           .words = { .key = text->key, .text = text->text } };
+    SCOPED(fanout_release) struct fanout f = { 0 };
+    TRY(fanout_ask_all(&f, c, ctx, &request));
     bool first = true;
-    for (size_t s = 0; s < f->len; s++) {
-        const struct shard_answer *r = &f->calls[s].result;
+    for (size_t s = 0; s < f.len; s++) {
+        const struct shard_answer *r = &f.calls[s].result;
         const struct shard_words *one = &r->words;
         const size_t size = one->len * sizeof(uint64_t);
         if (r->rc != SHOAL_OK) {
             if (fanout_is_refusal(r->rc)) {
-                return fanout_error(f, s, why);
+                return fanout_error(&f, s, why);
             }
             continue;
         }
@@ -45,26 +52,7 @@ static enum shoal_err add_up(const struct fanout *f, const struct query_context 
             }
         }
     }
-    return first ? fanout_first_error(f, why) : SHOAL_OK;
-}
-
-static enum shoal_err count_words(const struct collection *c, const struct query_context *ctx,
-                                  const struct query_text *text, struct shard_words *out,
-                                  struct errbuf *why)
-{
-    const struct shard_request request = { .kind = SHARD_WORDS,
-                                           .deadline_ns = fanout_deadline(c, ctx),
-                                           .trace_id = ctx->trace_id,
-                                           .words = { .key = text->key, .text = text->text } };
-    struct fanout f;
-    enum shoal_err rc = fanout_init(&f, c, ctx);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    fanout_run_same(&f, &request);
-    rc = add_up(&f, ctx, out, why);
-    fanout_release(&f);
-    return rc;
+    return first ? fanout_first_error(&f, why) : SHOAL_OK;
 }
 
 enum shoal_err words_weigh(const struct collection *c, const struct query_context *ctx,

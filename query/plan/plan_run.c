@@ -342,7 +342,7 @@ enum shoal_err query_run(const struct collection *c, const struct query_context 
     out->fetch_ns = clock_mono_ns(ctx->clock) - merged_ns;
 done:
     for (size_t i = 0; i < run.steps_len; i++) {
-        ask_release(&run.steps[i].ask);
+        fanout_release(&run.steps[i].ask.fanout);
     }
     coverage_end(&run.coverage, c);
     out->coverage = run.coverage;

@@ -65,7 +65,7 @@ static int setup(void **state)
 static int teardown(void **state)
 {
     struct fixture *f = *state;
-    ask_release(&f->ask);
+    fanout_release(&f->ask.fanout);
     collection_unref(f->collection);
     arena_release(&f->arena);
     mem_free(f);

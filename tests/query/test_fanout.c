@@ -127,8 +127,7 @@ static unsigned ask(struct fixture *f, struct arena *arena, enum shard_request_k
     const struct shard_request request = { .kind = kind, .deadline_ns = deadline_ns };
     struct fanout fanout;
     unsigned answered = 0;
-    assert_int_equal(fanout_init(&fanout, f->collection, &ctx), SHOAL_OK);
-    fanout_run_same(&fanout, &request);
+    assert_int_equal(fanout_ask_all(&fanout, f->collection, &ctx, &request), SHOAL_OK);
     for (size_t i = 0; i < SHARDS; i++) {
         assert_true(fanout_asked(&fanout, i));
         answered += fanout.calls[i].result.rc == SHOAL_OK;
