@@ -62,9 +62,9 @@ static uint64_t id_of(const struct fanout *f, size_t shard)
 }
 
 /* Whether the shard is asked, elsewhere or in this process. */
-static bool is_asked(const struct fanout *f, size_t shard, bool remote)
+static bool is_asked_here(const struct fanout *f, size_t shard)
 {
-    return f->requests[shard] != NULL && f->calls[shard].is_remote == remote;
+    return f->requests[shard] != NULL && !f->calls[shard].is_remote;
 }
 
 /* A replica that is behind would show points to readers that they no longer have. A shard's only
@@ -134,7 +134,7 @@ static bool run_part(void *arg, size_t i, unsigned worker)
     struct fanout *f = list[i / list[0]->len];
     const size_t shard = i % list[0]->len;
     (void)worker;
-    if (is_asked(f, shard, false)) {
+    if (is_asked_here(f, shard)) {
         channel_start(&f->calls[shard]);
     }
     return true;
@@ -156,7 +156,7 @@ static unsigned count_helpers(struct fanout *const *list, size_t len)
     for (size_t i = 0; i < len * list[0]->len; i++) {
         const struct fanout *f = list[i / list[0]->len];
         const size_t shard = i % list[0]->len;
-        if (is_asked(f, shard, false)) {
+        if (is_asked_here(f, shard)) {
             kind = f->requests[shard]->kind;
             us += channel__expected_us(channel_of(f, shard), kind);
             parts++;

@@ -1,6 +1,7 @@
 #include "query/own.h"
 
 #include "base/json/json.h"
+#include "base/json/json_literal.h"
 #include "base/mem.h"
 #include "query/access_rules.h"
 #include "query/own_id.h"
@@ -29,14 +30,6 @@ struct collection_own {
 };
 
 /* --- making one ------------------------------------------------------------------------------- */
-
-static struct slice keep(struct arena *arena, struct buf *text)
-{
-    size_t len = text->len;
-    const char *copy = text->failed == SHOAL_OK ? arena_strndup(arena, text->data, len) : NULL;
-    buf_release(text);
-    return slice_make(copy, copy == NULL ? 0 : len);
-}
 
 /* The path of a key (json_path.h), whatever its characters. */
 static void put_path(struct json_writer *w, struct slice key)
@@ -70,10 +63,7 @@ static enum shoal_err make_filter(struct collection_own *own, struct errbuf *why
     for (size_t i = 0; i < own->len; i++) {
         json_begin_object(&w);
         put_path(&w, own->list[i].key);
-        json_key(&w, "match");
-        json_begin_object(&w);
-        json_member_raw(&w, "value", own->list[i].json);
-        json_end_object(&w);
+        JSON_ADD(&w, KV_OBJECT("match", KV_RAW("value", own->list[i].json)));
         json_end_object(&w);
     }
     json_end_array(&w);
@@ -113,8 +103,7 @@ static enum shoal_err read_members(struct collection_own *own, struct json_value
         buf_init(&json, OWN_BYTES_MAX);
         (void)json_print(value, &json);
         m->key = slice_make(arena_strndup(&own->arena, key.data, key.len), key.len);
-        m->json = keep(&own->arena, &json);
-        if (m->key.data == NULL || m->json.data == NULL) {
+        if (buf_keep(&json, &own->arena, &m->json) != SHOAL_OK || m->key.data == NULL) {
             return SHOAL_ENOMEM;
         }
     }
@@ -137,8 +126,8 @@ static enum shoal_err take_members(struct collection_own *own, const void *membe
     }
     buf_init(&text, OWN_BYTES_MAX);
     (void)json_print(json_root(doc), &text);
-    own->members = keep(&own->arena, &text);
-    rc = own->members.data == NULL ? SHOAL_ENOMEM : make_filter(own, why);
+    rc = buf_keep(&text, &own->arena, &own->members) != SHOAL_OK ? SHOAL_ENOMEM
+                                                                 : make_filter(own, why);
 done:
     json_free(doc);
     return rc;
@@ -391,8 +380,7 @@ static enum shoal_err stamp(const struct collection_own *own, struct slice paylo
         (void)buf_append_str(&text, ",");
         (void)buf_append(&text, payload.data + at, payload.len - at);
     }
-    *out = keep(arena, &text);
-    return out->data == NULL ? SHOAL_ENOMEM : SHOAL_OK;
+    return buf_keep(&text, arena, out) == SHOAL_OK ? SHOAL_OK : SHOAL_ENOMEM;
 }
 
 static enum shoal_err stamp_all(const struct collection_own *own, const struct op *op, size_t len,

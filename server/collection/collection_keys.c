@@ -26,23 +26,11 @@ static enum shoal_err print_command(struct directory *d, struct catalog_key k, b
     return catalog_command_add_key(command, &k);
 }
 
-static enum shoal_err change(struct directory *d, const struct catalog_key *key, bool add,
-                             uint64_t deadline_ns, struct errbuf *why)
+enum shoal_err collection_change_key(struct directory *d, const struct catalog_key *key, bool add,
+                                     uint64_t deadline_ns, struct errbuf *why)
 {
     SCOPED(buf_release) struct buf command = buf_make(CATALOG_COMMAND_MAX);
     uint64_t value = 0;
     TRY(print_command(d, *key, add, &command, why));
     return directory_propose(d, buf_slice(&command), deadline_ns, &value, why);
-}
-
-enum shoal_err collection_add_key(struct directory *d, const struct catalog_key *key,
-                                  uint64_t deadline_ns, struct errbuf *why)
-{
-    return change(d, key, true, deadline_ns, why);
-}
-
-enum shoal_err collection_drop_key(struct directory *d, const struct catalog_key *key,
-                                   uint64_t deadline_ns, struct errbuf *why)
-{
-    return change(d, key, false, deadline_ns, why);
 }

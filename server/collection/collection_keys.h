@@ -12,14 +12,11 @@
 #include "server/catalog/catalog_keys.h"
 #include "server/directory/directory.h"
 
-/* shards_len 0: as many as the collection's settings say. SHOAL_EEXISTS: it is there already;
- * SHOAL_ENOTFOUND, SHOAL_EINVAL, SHOAL_EFULL. */
-SHOAL_MUST_CHECK enum shoal_err collection_add_key(struct directory *d,
-                                                   const struct catalog_key *key,
-                                                   uint64_t deadline_ns, struct errbuf *why);
-/* With all points that lie there. Of the key only its name and that of its collection count. */
-SHOAL_MUST_CHECK enum shoal_err collection_drop_key(struct directory *d,
-                                                    const struct catalog_key *key,
-                                                    uint64_t deadline_ns, struct errbuf *why);
+/* Adds the key. shards_len 0: as many as the collection's settings say. SHOAL_EEXISTS: it is there
+ * already; SHOAL_ENOTFOUND, SHOAL_EINVAL, SHOAL_EFULL.
+ * Or drops it, with all points that lie there. Then only its name and its collection's count. */
+SHOAL_MUST_CHECK enum shoal_err collection_change_key(struct directory *d,
+                                                      const struct catalog_key *key, bool add,
+                                                      uint64_t deadline_ns, struct errbuf *why);
 
 #endif

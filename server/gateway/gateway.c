@@ -2,6 +2,7 @@
 
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/pool_wait.h"
 #include "query/query.h"
 #include "server/catalog/catalog_aliases.h"
 #include "server/catalog/catalog_command.h"
@@ -16,7 +17,7 @@
 #include "server/gateway/gateway_config.h"
 #include "server/gateway/gateway_fence.h"
 #include "server/gateway/gateway_sleep.h"
-#include "server/gateway/node_pings.h"
+#include "server/gateway/peers.h"
 
 #include <assert.h>
 #include <inttypes.h>
@@ -26,6 +27,7 @@
 #define INFO_ARENA_MAX (8u << 20)
 #define WAKE_NS UINT64_C(60000000000)
 #define WINNER_WAIT_NS UINT64_C(5000000000)
+#define PING_MS 500u
 
 struct gateway {
     struct gateway_config config;
@@ -160,11 +162,9 @@ enum shoal_err gateway_delete_collection_if(struct gateway *g, struct slice name
                                             uint64_t first_shard, uint64_t deadline_ns,
                                             struct errbuf *why)
 {
-    struct buf command;
-    buf_init(&command, CATALOG_COMMAND_MAX);
-    uint64_t value = 0;
+    struct buf command = buf_make(CATALOG_COMMAND_MAX);
     (void)catalog_command_delete(&command, name, first_shard);
-    return directory_propose_printed(g->config.directory, &command, deadline_ns, &value, why);
+    return gateway_change_cluster(g, &command, deadline_ns, why);
 }
 
 /* Whether nothing is left of a collection that found no room: whoever was refused may repeat the
@@ -320,7 +320,8 @@ enum shoal_err gateway_add_key(struct gateway *g, const struct catalog_key *key,
 {
     struct errbuf late = { 0 };
     struct slice name = key->key;
-    const enum shoal_err rc = collection_add_key(g->config.directory, key, deadline_ns, why);
+    const enum shoal_err rc = collection_change_key(g->config.directory, key, true, deadline_ns,
+                                                    why);
     if (rc != SHOAL_OK && rc != SHOAL_EEXISTS) {
         return rc;
     }
@@ -341,8 +342,43 @@ enum shoal_err gateway_drop_key(struct gateway *g, const struct catalog_key *key
                                 uint64_t deadline_ns, struct errbuf *why)
 {
     enum shoal_err rc = gateway_check_drop(g, key->collection, why);
-    rc = rc == SHOAL_OK ? collection_drop_key(g->config.directory, key, deadline_ns, why) : rc;
+    rc = rc == SHOAL_OK ? collection_change_key(g->config.directory, key, false, deadline_ns, why)
+                        : rc;
     return rc == SHOAL_OK ? gateway_await_fences(g, key->collection, deadline_ns, why) : rc;
+}
+
+/* Asks all nodes but this process at once, and blocks for up to PING_MS. `links` may be NULL. */
+static void node_pings(struct peers *links, struct directory *d, const struct catalog_map *m,
+                       bool answers[CATALOG_NODES_MAX])
+{
+    const struct frame ping = { .kind = WIRE_PING, .timeout_ms = PING_MS };
+    struct channel_peer peers[CATALOG_NODES_MAX];
+    struct transport_pending calls[CATALOG_NODES_MAX];
+    bool is_asked[CATALOG_NODES_MAX];
+    SCOPED(buf_release) struct buf frame = buf_make(WIRE_FRAME_HEADER_LEN);
+    assert(m->nodes_len <= CATALOG_NODES_MAX);
+    const bool can_ask = links != NULL && frame_encode(&frame, &ping) == SHOAL_OK;
+    for (size_t i = 0; i < m->nodes_len; i++) {
+        const struct catalog_node *n = &m->nodes[i];
+        answers[i] = directory_is_self(d, n);
+        is_asked[i] = !answers[i] && can_ask &&
+                      peers_get(links, directory_address(d, n->url, n->identity).text, &peers[i],
+                                NULL) == SHOAL_OK;
+        if (is_asked[i] && transport_call_begin(peers[i].peer, buf_slice(&frame), PING_MS,
+                                                &calls[i], NULL) != SHOAL_OK) {
+            peers[i].release(peers[i].arg);
+            is_asked[i] = false;
+        }
+    }
+    for (size_t i = 0; i < m->nodes_len; i++) {
+        if (is_asked[i]) {
+            POOL_IDLING(); /* A ping occupies nothing at the peer. */
+            struct transport_reply *reply = NULL;
+            answers[i] = transport_call_end(&calls[i], &reply, NULL) == SHOAL_OK;
+            transport_reply_free(reply);
+            peers[i].release(peers[i].arg);
+        }
+    }
 }
 
 void gateway_hear_nodes(struct gateway *g, const struct catalog_map *m,
@@ -382,14 +418,13 @@ enum shoal_err gateway_change_aliases(struct gateway *g, struct json_value actio
                                       uint64_t deadline_ns, struct errbuf *why)
 {
     struct buf command;
-    uint64_t value = 0;
     const enum shoal_err rc = catalog_aliases_check(actions, why);
     if (rc != SHOAL_OK) {
         return rc;
     }
     buf_init(&command, CATALOG_COMMAND_MAX);
     (void)catalog_command_aliases(&command, actions);
-    return directory_propose_printed(g->config.directory, &command, deadline_ns, &value, why);
+    return gateway_change_cluster(g, &command, deadline_ns, why);
 }
 
 struct catalog_map *gateway_map(struct gateway *g)
