@@ -1,6 +1,7 @@
 #include "base/config.h"
 
 #include "base/mem.h"
+#include "base/scan.h"
 #include "base/typo.h"
 
 #include <assert.h>
@@ -293,24 +294,13 @@ static enum shoal_err load_line(struct config *c, struct slice line, struct errb
 enum shoal_err config_load_file(struct config *c, const struct disk *disk, const char *path,
                                 struct errbuf *why)
 {
-    struct buf text;
-    buf_init(&text, FILE_MAX);
-    enum shoal_err rc = disk->read_whole(disk->arg, path, &text, why);
-    size_t number = 0;
+    SCOPED(buf_release) struct buf text = buf_make(FILE_MAX);
     c->source++;
-    for (size_t at = 0; rc == SHOAL_OK && at < text.len;) {
-        const char *line = text.data + at;
-        const char *newline = memchr(line, '\n', text.len - at);
-        size_t len = newline == NULL ? text.len - at : (size_t)(newline - line);
-        number++;
-        at += len + 1;
-        rc = load_line(c, slice_make(line, len), why);
-        if (rc != SHOAL_OK) {
-            (void)err_prefix(why, rc, "%s, line %zu", path, number);
-        }
+    TRY(disk->read_whole(disk->arg, path, &text, why));
+    for (struct text_lines l = lines_of(buf_slice(&text)); lines_next(&l);) {
+        TRY_PREFIX(load_line(c, l.line, why), why, "%s, line %" PRIu32, path, l.number);
     }
-    buf_release(&text);
-    return rc;
+    return SHOAL_OK;
 }
 
 /* In a cluster with a service called "shoald" Kubernetes sets SHOALD_SERVICE_HOST, SHOALD_PORT,

@@ -10,9 +10,9 @@
 #undef err_set
 #undef err_prefix
 
-#define ERR_ENTRY(name, value, word, text) { value, word, text },
+/* The numbers have no gaps, so each is the index of its entry. */
+#define ERR_ENTRY(name, value, word, text) [value] = { word, text },
 static const struct {
-    int value;
     const char *word;
     const char *text;
 } entries[] = { SHOAL_ERR_LIST(ERR_ENTRY) };
@@ -185,39 +185,24 @@ enum shoal_err err_errno(struct errbuf *why, int errnum, const char *fmt, ...)
 
 const char *err_word(enum shoal_err code)
 {
-    for (size_t i = 0; i < ENTRIES_LEN; i++) {
-        if (entries[i].value == (int)code) {
-            return entries[i].word;
-        }
-    }
-    return "unknown";
+    return (size_t)code < ENTRIES_LEN ? entries[code].word : "unknown";
 }
 
 const char *err_text(enum shoal_err code)
 {
-    for (size_t i = 0; i < ENTRIES_LEN; i++) {
-        if (entries[i].value == (int)code) {
-            return entries[i].text;
-        }
-    }
-    return "unknown";
+    return (size_t)code < ENTRIES_LEN ? entries[code].text : "unknown";
 }
 
 enum shoal_err err_from_number(unsigned number)
 {
-    for (size_t i = 0; i < ENTRIES_LEN; i++) {
-        if ((unsigned)entries[i].value == number) {
-            return (enum shoal_err)number;
-        }
-    }
-    return SHOAL_EPROTO;
+    return number < ENTRIES_LEN ? (enum shoal_err)number : SHOAL_EPROTO;
 }
 
 enum shoal_err err_from_word(const char *word, size_t len)
 {
     for (size_t i = 0; i < ENTRIES_LEN; i++) {
         if (strlen(entries[i].word) == len && memcmp(entries[i].word, word, len) == 0) {
-            return (enum shoal_err)entries[i].value;
+            return (enum shoal_err)i;
         }
     }
     return SHOAL_EPROTO;

@@ -1,6 +1,7 @@
 #include "wire/session.h"
 
 #include "base/hash.h"
+#include "base/scan.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -158,15 +159,11 @@ enum shoal_err session_read(struct session *s, struct slice text, struct errbuf 
 {
     enum shoal_err rc = SHOAL_OK;
     while (text.len > 0 && rc == SHOAL_OK) {
-        const char *comma = memchr(text.data, ',', text.len);
-        const char *end = comma == NULL ? text.data + text.len : comma;
-        const char *begin = text.data;
-        while (begin < end && *begin == ' ') {
-            begin++;
+        struct slice one = line_take(&text, ',');
+        while (line_begins(one, " ")) {
+            one = line_from(one, 1);
         }
-        rc = read_one(s, slice_make(begin, (size_t)(end - begin)), why);
-        end += comma != NULL;
-        text = slice_make(end, text.len - (size_t)(end - text.data));
+        rc = read_one(s, one, why);
     }
     return rc;
 }

@@ -7,6 +7,7 @@
 #include "base/mem.h"
 #include "base/rand.h"
 #include "base/thread.h"
+#include "wire/rpc.h"
 
 #include <assert.h>
 #include <string.h>
@@ -367,16 +368,6 @@ static struct stream *find(struct streams *s, uint64_t id)
     return st;
 }
 
-static void answer_failure(struct transport_exchange *x, const struct frame *f, enum shoal_err rc,
-                           const char *text)
-{
-    struct buf out;
-    buf_init(&out, WIRE_MESSAGE_MAX);
-    (void)frame_encode_error(&out, f->kind, f->trace_id, rc, text);
-    transport_answer(x, buf_slice(&out));
-    buf_release(&out);
-}
-
 void streams_next(struct streams *s, struct transport_exchange *x, const struct frame *f,
                   const struct wire_stream_ref *ref)
 {
@@ -399,7 +390,9 @@ void streams_next(struct streams *s, struct transport_exchange *x, const struct 
     }
     mutex_unlock(&s->mutex);
     if (st == NULL) {
-        answer_failure(x, f, SHOAL_ENOTFOUND, "no such stream; it ended or was given up");
+        SCOPED(buf_release) struct buf reply = buf_make(WIRE_MESSAGE_MAX);
+        const struct errbuf why = { .text = "no such stream; it ended or was given up" };
+        rpc_reply(x, f, SHOAL_ENOTFOUND, &reply, &why);
         return;
     }
     if (earlier.exchange != NULL) {
@@ -425,30 +418,17 @@ enum shoal_err streams_cancel(struct streams *s, uint64_t id)
 
 void streams_answer(struct streams *s, struct transport_exchange *x, const struct frame *f)
 {
-    struct arena arena;
+    SCOPED(arena_release) struct arena arena = arena_make(REF_ARENA_MAX);
+    SCOPED(buf_release) struct buf reply = buf_make(WIRE_MESSAGE_MAX);
     struct wire_stream_ref ref;
     struct errbuf why = { 0 };
     assert(f->kind == WIRE_STREAM_NEXT || f->kind == WIRE_STREAM_CANCEL);
-    arena_init(&arena, REF_ARENA_MAX);
     enum shoal_err rc = wire_decode_stream_ref(f, &arena, &ref, &why);
-    arena_release(&arena);
-    if (rc != SHOAL_OK) {
-        answer_failure(x, f, rc, err_why(&why, rc));
-        return;
-    }
-    if (f->kind == WIRE_STREAM_NEXT) {
+    if (rc == SHOAL_OK && f->kind == WIRE_STREAM_NEXT) {
         streams_next(s, x, f, &ref);
         return;
     }
-    rc = streams_cancel(s, ref.stream);
-    if (rc != SHOAL_OK) {
-        answer_failure(x, f, rc, err_text(rc));
-        return;
-    }
-    struct buf reply;
-    const struct slice nothing = SLICE_LIT("{}");
-    buf_init(&reply, WIRE_MESSAGE_MAX);
-    (void)wire_reply_json(&reply, f->kind, f->trace_id, &nothing);
-    transport_answer(x, buf_slice(&reply));
-    buf_release(&reply);
+    rc = rc == SHOAL_OK ? streams_cancel(s, ref.stream) : rc;
+    (void)wire_reply_json(&reply, f->kind, f->trace_id, &SLICE_LIT("{}"));
+    rpc_reply(x, f, rc, &reply, &why);
 }

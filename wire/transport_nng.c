@@ -108,13 +108,12 @@ static const struct transport_ops nng_ops = {
 void transport_nng_set_secret(struct transport *transport, struct slice secret)
 {
     struct nng_transport *t = (struct nng_transport *)transport;
-    char hex[DIGEST_HEX_LEN + 1];
+    uint8_t digest[DIGEST_LEN];
     assert(secret.len >= TRANSPORT_SECRET_MIN);
-    digest_of(secret.data, secret.len, hex);
+    digest_raw(secret, digest);
     for (size_t i = 0; i < TRANSPORT_NNG_SECRET_LEN; i++) {
-        const char pair[] = { hex[2 * i], hex[2 * i + 1], '\0' };
-        const unsigned long byte = strtoul(pair, NULL, 16);
-        t->secret[i] = (char)(i % 4 == 0 ? byte & 0x7f : byte); /* the first bit ends the ids */
+        t->secret[i] = (char)(i % 4 == 0 ? digest[i] & 0x7f
+                                         : digest[i]); /* the first bit ends the ids */
     }
     t->secret_len = TRANSPORT_NNG_SECRET_LEN;
 }

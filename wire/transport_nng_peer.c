@@ -98,7 +98,7 @@ static void end_call(struct nng_peer *peer, struct nng_call *call, enum shoal_er
     call->next_free = peer->free_calls;
     peer->free_calls = call;
     mutex_unlock(&peer->mutex);
-    transport_nng__parcel_free(unsent); /* NULL is fine */
+    mem_free(unsent); /* NULL is fine */
     on_reply(arg, rc, reply);
     mutex_lock(&peer->mutex);
     if (--peer->under_way == 0) {
@@ -510,7 +510,7 @@ enum shoal_err transport_nng__call(struct transport_peer *p, struct slice messag
     enum shoal_err rc = take_slot(peer, &call);
     if (rc != SHOAL_OK) {
         mutex_unlock(&peer->mutex);
-        transport_nng__parcel_free(parcel);
+        mem_free(parcel);
         return rc;
     }
     const uint32_t id = __builtin_bswap32(call->id);

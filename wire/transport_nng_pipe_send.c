@@ -44,11 +44,6 @@ char *transport_nng__parcel_ids(struct parcel *parcel)
     return parcel->bytes + parcel->ids_at;
 }
 
-void transport_nng__parcel_free(struct parcel *parcel)
-{
-    mem_free(parcel);
-}
-
 /* Notes what became of the first parcel. False when no other waits: then nobody sends any more. */
 static bool sent(struct pipe *p, int rv, size_t len)
 {
