@@ -2,6 +2,7 @@
 
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/scan.h"
 #include "base/thread.h"
 #include "server/crash_mark.h"
 #include "server/directory/vitals.h"
@@ -45,17 +46,6 @@ struct engine {
 
 /* --- identity ------------------------------------------------------------------------------- */
 
-static bool is_identity(struct slice s)
-{
-    for (size_t i = 0; i < s.len; i++) {
-        char c = s.data[i];
-        if (!((c >= '0' && c <= '9') || (c >= 'a' && c <= 'f'))) {
-            return false;
-        }
-    }
-    return s.len == IDENTITY_LEN;
-}
-
 static enum shoal_err load_identity(struct engine *e, const struct engine_config *config,
                                     struct errbuf *why)
 {
@@ -74,7 +64,7 @@ static enum shoal_err load_identity(struct engine *e, const struct engine_config
         return disk->write_whole(disk->arg, path, e->identity, IDENTITY_LEN, why);
     }
     TRY(rc);
-    if (!is_identity(buf_slice(&text))) {
+    if (!hex_read_u64(buf_slice(&text), &(uint64_t){ 0 })) {
         return err_set(why, SHOAL_ECORRUPT, "%s does not hold %d hex digits", path, IDENTITY_LEN);
     }
     memcpy(e->identity, text.data, IDENTITY_LEN);

@@ -88,7 +88,6 @@ int transport_nng__pipe_failure(const struct pipe *p);
 struct parcel *transport_nng__parcel_new(const char *url, const char *ids, size_t ids_len,
                                          struct slice frame);
 char *transport_nng__parcel_ids(struct parcel *parcel);
-void transport_nng__parcel_free(struct parcel *parcel);
 /* Sends it in its turn, or drops it when the pipe is cut. */
 void transport_nng__pipe_send(struct pipe *p, struct parcel *parcel);
 

@@ -49,13 +49,13 @@ enum shoal_err refuse_conditions(struct errbuf *why, size_t len, uint64_t max);
 enum shoal_err refuse_condition_values(struct errbuf *why, size_t len, uint64_t max);
 /* `key` is a field that names tenants. */
 enum shoal_err refuse_no_tenant(struct errbuf *why, struct slice key);
-/* No payload index of one of these types. */
-enum shoal_err refuse_unindexed_filter(struct errbuf *why, struct slice path, const char *types);
-enum shoal_err refuse_unindexed_formula(struct errbuf *why, struct slice path, const char *types);
+/* No payload index of one of these types. `of` names what needs it, such as "filter". */
+enum shoal_err refuse_unindexed(struct errbuf *why, struct slice path, const char *types,
+                                const char *of);
 /* `type` of the index that is there; NULL: there is none. */
 enum shoal_err refuse_grouping(struct errbuf *why, struct slice path, const char *type);
-enum shoal_err refuse_vector_bytes(struct errbuf *why, uint64_t max);
-enum shoal_err refuse_payload_bytes(struct errbuf *why, uint64_t max);
+/* `what` is "vector" or "payload". */
+enum shoal_err refuse_bytes(struct errbuf *why, const char *what, uint64_t max);
 enum shoal_err refuse_points(struct errbuf *why, uint64_t max);
 enum shoal_err refuse_memory(struct errbuf *why, uint64_t percent, uint64_t percent_max);
 /* So many vectors of a multivector, or indices of a sparse one. */

@@ -80,36 +80,19 @@ static enum shoal_err get_fields(struct holding *h, struct field **out)
     return SHOAL_OK;
 }
 
-static enum shoal_err check_indexes(struct holding *h, const struct filter *f)
+/* Checks the formula if there is one, and the filter otherwise. */
+static enum shoal_err check_indexes(struct holding *h, const struct filter *f,
+                                    const struct formula *formula)
 {
     struct field *fields = NULL;
     struct filter_lack lack;
-    enum shoal_err rc = get_fields(h, &fields);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    rc = filter_find_lack(f, fields, h->info.fields_len, h->of.ctx->arena, &lack);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
+    TRY(get_fields(h, &fields));
+    TRY(formula != NULL
+            ? formula_find_lack(formula, fields, h->info.fields_len, h->of.ctx->arena, &lack)
+            : filter_find_lack(f, fields, h->info.fields_len, h->of.ctx->arena, &lack));
     return lack.path.len == 0 ? SHOAL_OK
-                              : refuse_unindexed_filter(h->of.why, lack.path, lack.types);
-}
-
-static enum shoal_err check_formula(struct holding *h, const struct formula *f)
-{
-    struct field *fields = NULL;
-    struct filter_lack lack;
-    enum shoal_err rc = get_fields(h, &fields);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    rc = formula_find_lack(f, fields, h->info.fields_len, h->of.ctx->arena, &lack);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    return lack.path.len == 0 ? SHOAL_OK
-                              : refuse_unindexed_formula(h->of.why, lack.path, lack.types);
+                              : refuse_unindexed(h->of.why, lack.path, lack.types,
+                                                 formula != NULL ? "formula expression" : "filter");
 }
 
 static enum shoal_err check_size(struct holding *h, const struct filter_size *size)
@@ -131,7 +114,7 @@ static enum shoal_err check_filter(struct holding *h, const struct filter *f, bo
     if (f == NULL) {
         return SHOAL_OK;
     }
-    enum shoal_err rc = needs_indexes ? check_indexes(h, f) : SHOAL_OK;
+    enum shoal_err rc = needs_indexes ? check_indexes(h, f, NULL) : SHOAL_OK;
     if (rc != SHOAL_OK) {
         return rc;
     }
@@ -307,7 +290,7 @@ static enum shoal_err check_node(struct holding *h, const struct query_node *nod
         return rc;
     }
     if (node->kind == QUERY_FORMULA && !h->mode->allows_unindexed_reads) {
-        rc = check_formula(h, node->formula);
+        rc = check_indexes(h, NULL, node->formula);
         if (rc != SHOAL_OK) {
             return rc;
         }
@@ -423,10 +406,10 @@ static enum shoal_err check_room(struct holding *h, const struct op *op)
     }
     const struct shard_info *sum = &h->info.sum;
     if (vectors && sum->vector_bytes >= limits[STRICT_VECTOR_BYTES]) {
-        return refuse_vector_bytes(h->of.why, limits[STRICT_VECTOR_BYTES]);
+        return refuse_bytes(h->of.why, "vector", limits[STRICT_VECTOR_BYTES]);
     }
     if (adds_payload(op) && sum->payload_bytes >= limits[STRICT_PAYLOAD_BYTES]) {
-        return refuse_payload_bytes(h->of.why, limits[STRICT_PAYLOAD_BYTES]);
+        return refuse_bytes(h->of.why, "payload", limits[STRICT_PAYLOAD_BYTES]);
     }
     return vectors && sum->points >= limits[STRICT_POINTS]
                ? refuse_points(h->of.why, limits[STRICT_POINTS])

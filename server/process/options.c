@@ -18,20 +18,16 @@
 
 #define HELP_MAX (64u << 10)
 
+/* In the order of their bits. */
+static const char *const role_names[] = { "gateway", "node", "catalog", "generator" };
+
 static enum shoal_err parse_roles(const char *text, unsigned *out, struct errbuf *why)
 {
-    static const struct {
-        const char *name;
-        enum role role;
-    } names[] = { { "gateway", ROLE_GATEWAY },
-                  { "node", ROLE_NODE },
-                  { "catalog", ROLE_CATALOG },
-                  { "generator", MODEL_WORKER } };
     *out = 0;
     for (const char *at = text; *at != '\0';) {
         size_t len = strcspn(at, ",");
         size_t i = 0;
-        while (i < 4 && !slice_is(slice_make(at, len), names[i].name)) {
+        while (i < 4 && !slice_is(slice_make(at, len), role_names[i])) {
             i++;
         }
         if (i == 4) {
@@ -40,7 +36,7 @@ static enum shoal_err parse_roles(const char *text, unsigned *out, struct errbuf
                            "generator",
                            (int)len, at);
         }
-        *out |= names[i].role;
+        *out |= 1u << i;
         at += len + (at[len] == ',');
     }
     return *out != 0 ? SHOAL_OK : err_set(why, SHOAL_EINVAL, "--roles: give at least one role");
@@ -48,12 +44,11 @@ static enum shoal_err parse_roles(const char *text, unsigned *out, struct errbuf
 
 void options_print_roles(unsigned roles, char *out, size_t out_len)
 {
-    static const char *const names[] = { "gateway", "node", "catalog", "generator" };
     size_t at = 0;
     out[0] = '\0';
     for (unsigned i = 0; i < 4; i++) {
         if ((roles & 1u << i) != 0) {
-            int n = snprintf(out + at, out_len - at, "%s%s", at == 0 ? "" : ",", names[i]);
+            int n = snprintf(out + at, out_len - at, "%s%s", at == 0 ? "" : ",", role_names[i]);
             assert(n > 0 && (size_t)n < out_len - at);
             at += (size_t)n;
         }

@@ -1,13 +1,6 @@
 #include "server/front/http/args.h"
 
-static bool is_one_of(struct slice s, const char *const *words, size_t len)
-{
-    size_t i = 0;
-    while (i < len && !slice_is(s, words[i])) {
-        i++;
-    }
-    return i < len;
-}
+#include "base/scan.h"
 
 /* Decimal digits, at most `max`. */
 bool rest_read_number(struct slice s, uint64_t max, uint64_t *out)
@@ -33,8 +26,7 @@ static enum shoal_err take_bool(struct slice v, const char *name, bool *out, str
 
 static enum shoal_err check_ordering(struct slice v, struct errbuf *why)
 {
-    static const char *const words[] = { "weak", "medium", "strong" };
-    return is_one_of(v, words, 3)
+    return line_is_one_of(v, "weak medium strong")
                ? SHOAL_OK
                : err_refuse(why, "query argument ordering: must be weak, medium or strong");
 }
@@ -57,12 +49,10 @@ static enum shoal_err take_timeout(struct slice v, struct call_options *out, str
 
 static enum shoal_err take_consistency(struct slice v, struct call_options *out, struct errbuf *why)
 {
-    static const char *const latest[] = { "majority", "leader", "quorum", "all" };
-    static const char *const any[] = { "one", "" };
     uint64_t n = 0;
     const bool is_number = rest_read_number(v, UINT32_MAX, &n) && n > 0;
-    out->latest = is_one_of(v, latest, 4) || n > 1;
-    return out->latest || is_number || is_one_of(v, any, 2)
+    out->latest = line_is_one_of(v, "majority leader quorum all") || n > 1;
+    return out->latest || is_number || v.len == 0 || slice_is(v, "one")
                ? SHOAL_OK
                : err_refuse(why, "query argument consistency: must be one, majority or leader; "
                                  "also a number from 1, quorum or all");
@@ -70,10 +60,10 @@ static enum shoal_err take_consistency(struct slice v, struct call_options *out,
 
 static enum shoal_err check_priority(struct slice v, struct errbuf *why)
 {
-    static const char *const words[] = { "no_sync", "snapshot", "replica" };
-    return is_one_of(v, words, 3) ? SHOAL_OK
-                                  : err_refuse(why, "query argument priority: must be "
-                                                    "no_sync, snapshot or replica");
+    return line_is_one_of(v, "no_sync snapshot replica")
+               ? SHOAL_OK
+               : err_refuse(why, "query argument priority: must be "
+                                 "no_sync, snapshot or replica");
 }
 
 static enum shoal_err take_details(struct slice v, struct call_options *out, struct errbuf *why)

@@ -1,5 +1,6 @@
 #include "server/front/http/http_coding.h"
 
+#include "base/bytes.h"
 #include "base/scan.h"
 
 #include <assert.h>
@@ -23,41 +24,10 @@
 
 /* --- header fields -------------------------------------------------------------------------- */
 
-static struct slice trim(struct slice s)
-{
-    while (s.len > 0 && (s.data[0] == ' ' || s.data[0] == '\t')) {
-        s = slice_make(s.data + 1, s.len - 1);
-    }
-    while (s.len > 0 && (s.data[s.len - 1] == ' ' || s.data[s.len - 1] == '\t')) {
-        s.len--;
-    }
-    return s;
-}
-
-/* Takes what stands before the next `at` off the front of `rest`. */
-static struct slice take_part(struct slice *rest, char at)
-{
-    size_t len = 0;
-    while (len < rest->len && rest->data[len] != at) {
-        len++;
-    }
-    struct slice part = slice_make(rest->data, len);
-    len += len < rest->len;
-    *rest = slice_make(rest->data + len, rest->len - len);
-    return trim(part);
-}
-
 /* A weight of zero, "q=0.000", is a refusal; others only rank. */
 static bool is_refusal(struct slice parameter)
 {
-    size_t i = 2;
-    if (parameter.len < 3 || strncasecmp(parameter.data, "q=", 2) != 0) {
-        return false;
-    }
-    while (i < parameter.len && (parameter.data[i] == '0' || parameter.data[i] == '.')) {
-        i++;
-    }
-    return i == parameter.len;
+    return line_begins(parameter, "q=") && line_has_only(line_from(parameter, 2), "0.");
 }
 
 enum http_coding http_coding_asked(const struct http_request *req)
@@ -68,9 +38,9 @@ enum http_coding http_coding_asked(const struct http_request *req)
         return asked;
     }
     while (list.len > 0) {
-        struct slice item = take_part(&list, ',');
-        struct slice name = take_part(&item, ';');
-        if (is_refusal(trim(item))) {
+        struct slice item = line_take(&list, ',');
+        struct slice name = line_strip(line_take(&item, ';'), " \t");
+        if (is_refusal(line_strip(item, " \t"))) {
             continue;
         }
         if (line_is(name, "zstd")) {
@@ -140,11 +110,7 @@ static enum shoal_err damaged(struct errbuf *why, enum http_coding coding)
  * can become so long. 0: not so. */
 static size_t told_bytes(struct slice coded)
 {
-    size_t len = 0;
-    for (unsigned i = 0; i < GZIP_LENGTH_BYTES; i++) {
-        unsigned char byte = (unsigned char)coded.data[coded.len - GZIP_LENGTH_BYTES + i];
-        len |= (size_t)byte << 8 * i;
-    }
+    const size_t len = bytes_get_le32(coded.data + coded.len - GZIP_LENGTH_BYTES);
     return len / GZIP_RATIO_MAX <= coded.len ? len : 0;
 }
 

@@ -1,4 +1,5 @@
 /* What stands where a vector is wanted, and where points are looked up. */
+#include "base/array.h"
 #include "base/scope.h"
 #include "server/front/qdrant/parse_query.h"
 
@@ -40,23 +41,13 @@ static enum shoal_err make_room(struct json_reader *r, struct rest_inputs *in, s
         return err_set(r->why, SHOAL_ETOOBIG, "more than %u examples in one query",
                        SCORER_EXAMPLES_MAX);
     }
-    if (in->len + more <= in->room) {
-        return SHOAL_OK;
-    }
-    const size_t room = 2 * (in->len + more);
-    struct query_input *list = arena_array(r->arena, room, sizeof(*list));
-    TRY_ALLOC(list);
-    if (in->len > 0) {
-        memcpy(list, in->list, in->len * sizeof(*list));
-    }
-    in->list = list;
-    in->room = room;
-    return SHOAL_OK;
+    return ARRAY_RESERVE(r->arena, in->list, in->len, &in->room, more);
 }
 
 enum shoal_err rest_add_input(struct json_reader *r, struct json_value v, struct rest_inputs *in)
 {
     TRY(make_room(r, in, 1));
+    in->list[in->len] = (struct query_input){ .vector = NULL };
     TRY(rest_take_input(r, v, in->node, &in->list[in->len]));
     in->len++;
     return SHOAL_OK;

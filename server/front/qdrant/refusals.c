@@ -125,24 +125,14 @@ enum shoal_err refuse_no_tenant(struct errbuf *why, struct slice key)
                       (int)key.len, key.data);
 }
 
-static enum shoal_err refuse_unindexed(struct errbuf *why, struct slice path, const char *types,
-                                       const char *of)
+enum shoal_err refuse_unindexed(struct errbuf *why, struct slice path, const char *types,
+                                const char *of)
 {
     return err_refuse(why,
                       "Index required but not found for \"%.*s\" of one of the "
                       "following types: [%s]. Help: Create an index for this key or "
                       "use a different %s.",
                       (int)path.len, path.data, types, of);
-}
-
-enum shoal_err refuse_unindexed_filter(struct errbuf *why, struct slice path, const char *types)
-{
-    return refuse_unindexed(why, path, types, "filter");
-}
-
-enum shoal_err refuse_unindexed_formula(struct errbuf *why, struct slice path, const char *types)
-{
-    return refuse_unindexed(why, path, types, "formula expression");
 }
 
 enum shoal_err refuse_grouping(struct errbuf *why, struct slice path, const char *type)
@@ -159,20 +149,10 @@ enum shoal_err refuse_grouping(struct errbuf *why, struct slice path, const char
                       (int)path.len, path.data);
 }
 
-static enum shoal_err refuse_bytes(struct errbuf *why, const char *what, uint64_t max)
+enum shoal_err refuse_bytes(struct errbuf *why, const char *what, uint64_t max)
 {
     return err_refuse(why, "Max %s storage size limit of %gMB reached!", what,
                       (double)max / (1 << 20));
-}
-
-enum shoal_err refuse_vector_bytes(struct errbuf *why, uint64_t max)
-{
-    return refuse_bytes(why, "vector", max);
-}
-
-enum shoal_err refuse_payload_bytes(struct errbuf *why, uint64_t max)
-{
-    return refuse_bytes(why, "payload", max);
 }
 
 enum shoal_err refuse_points(struct errbuf *why, uint64_t max)
