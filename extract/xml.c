@@ -2,6 +2,7 @@
 
 #include <assert.h>
 #include <expat.h>
+#include <stdlib.h>
 #include <string.h>
 
 #define NAME_BYTES_MAX 64
@@ -115,6 +116,23 @@ const char *xml__get(const struct xml *xml, const char *name)
         }
     }
     return NULL;
+}
+
+bool xml__is(const struct xml *xml, const char *name, const char *value)
+{
+    return slice_is(slice_from_str(xml__get(xml, name)), value);
+}
+
+bool xml__is_true(const struct xml *xml, const char *name)
+{
+    const char *value = xml__get(xml, name);
+    return value != NULL && (value[0] == '1' || value[0] == 't');
+}
+
+long xml__number(const struct xml *xml, const char *name, long if_missing)
+{
+    const char *value = xml__get(xml, name);
+    return value == NULL ? if_missing : strtol(value, NULL, 10);
 }
 
 /* --- events ----------------------------------------------------------------------------------- */

@@ -39,6 +39,11 @@ SHOAL_MUST_CHECK enum shoal_err xml__read_text(struct slice text, const struct x
 
 /* Borrowed during the call; NULL when it has none of this name. */
 const char *xml__get(const struct xml *xml, const char *name);
+/* Returns whether the attribute has this value, or one that says "true" or 1. */
+bool xml__is(const struct xml *xml, const char *name, const char *value);
+bool xml__is_true(const struct xml *xml, const char *name);
+/* Reads the attribute as strtol does. */
+long xml__number(const struct xml *xml, const char *name, long if_missing);
 /* Appends the text up to the next tag to `to`; text() is not called for it. */
 void xml__gather(struct xml *xml, struct buf *to);
 /* Leaves out the element with all in it; close() is not called. */

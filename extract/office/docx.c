@@ -93,8 +93,7 @@ static void open_in_notes(void *arg, struct xml *xml, const char *name)
 {
     struct note_reading *r = arg;
     if (strcmp(name, "w:footnote") == 0 || strcmp(name, "w:endnote") == 0) {
-        const char *id = xml__get(xml, "w:id");
-        r->id = id == NULL ? -1 : strtol(id, NULL, 10);
+        r->id = xml__number(xml, "w:id", -1);
         r->begin = 0;
         buf_reset(&r->text);
     } else if (is_left_out(name)) {
@@ -311,14 +310,9 @@ static void end_cell(struct docx *d)
 /* False for what belongs to no table. */
 static bool open_in_table(struct docx *d, struct xml *xml, const char *name)
 {
-    static const char *const names[] = { "w:tr",     "w:tc",     "w:tblHeader", "w:gridSpan",
-                                         "w:vMerge", "w:hMerge", "w:gridBefore" };
     const char *value = xml__get(xml, "w:val");
-    size_t at = 0;
-    while (at < sizeof(names) / sizeof(names[0]) && strcmp(names[at], name) != 0) {
-        at++;
-    }
-    if (at == sizeof(names) / sizeof(names[0])) {
+    if (!line_is_one_of(slice_from_str(name),
+                        "w:tr w:tc w:tblHeader w:gridSpan w:vMerge w:hMerge w:gridBefore")) {
         return false;
     }
     if (d->flow.tables != 1) {

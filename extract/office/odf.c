@@ -169,8 +169,7 @@ static void begin_paragraph(struct odf *o, struct xml *xml, bool is_heading)
     }
     struct odf_paragraph *p = &o->paragraphs[o->depth++];
     struct odf_style style = odf_styles__find(&o->styles, xml__get(xml, "text:style-name"));
-    const char *level = is_heading ? xml__get(xml, "text:outline-level") : NULL;
-    long n = level == NULL ? 1 : strtol(level, NULL, 10);
+    const long n = xml__number(xml, "text:outline-level", 1);
     odf_text__reset(&p->text, style.run);
     p->heading = is_heading ? (unsigned)(n > 0 && n < 100 ? n : 1) : style.is_title;
     p->is_code = style.is_code;
@@ -219,8 +218,7 @@ static void open_in_list(struct odf *o, struct xml *xml, const char *name)
 
 static long times_repeated(struct xml *xml)
 {
-    const char *times = xml__get(xml, "table:number-columns-repeated");
-    const long n = times == NULL ? 1 : strtol(times, NULL, 10);
+    const long n = xml__number(xml, "table:number-columns-repeated", 1);
     return n < 1 ? 1 : n < GRID_COLUMNS_MAX ? n : GRID_COLUMNS_MAX;
 }
 
@@ -238,8 +236,7 @@ static void open_in_table(struct odf *o, struct xml *xml, const char *name)
         grid__row(&o->grid);
         o->header_rows += o->in_header;
     } else if (strcmp(name, "table:table-cell") == 0) {
-        const char *columns = xml__get(xml, "table:number-columns-spanned");
-        o->covered = columns == NULL ? 0 : strtol(columns, NULL, 10) - 1;
+        o->covered = xml__number(xml, "table:number-columns-spanned", 1) - 1;
         o->repeated = times_repeated(xml);
         buf_reset(&o->cell);
     } else if (strcmp(name, "table:covered-table-cell") == 0) {
@@ -286,8 +283,7 @@ static double length_of(struct xml *xml, const char *name)
 
 static void open_shape(struct odf *o, struct xml *xml)
 {
-    const char *class = xml__get(xml, "presentation:class");
-    const struct slice kind = slice_from_str(class == NULL ? "" : class);
+    const struct slice kind = slice_from_str(xml__get(xml, "presentation:class"));
     if (line_is_one_of(kind, "page-number date-time")) {
         xml__skip(xml);
     }
@@ -321,40 +317,18 @@ static void open_in_slide(struct odf *o, struct xml *xml, const char *name)
 
 static bool is_left_out(const char *name)
 {
-    static const char *const names[] = {
-        "text:tracked-changes",
-        "office:annotation",
-        "text:table-of-content",
-        "text:note-citation",
-        "text:alphabetical-index",
-        "text:illustration-index",
-        "text:table-index",
-        "text:ruby-text",
-        "presentation:date-time",
-        "text:sequence-decls",
-        "presentation:date-time-decl",
-        "svg:title",
-        "svg:desc",
-        "presentation:header-decl",
-    };
-    for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
-        if (strcmp(name, names[i]) == 0) {
-            return true;
-        }
-    }
-    return false;
+    return line_is_one_of(
+        slice_from_str(name),
+        "text:tracked-changes office:annotation text:table-of-content text:note-citation "
+        "text:alphabetical-index text:illustration-index text:table-index text:ruby-text "
+        "presentation:date-time text:sequence-decls presentation:date-time-decl svg:title svg:desc "
+        "presentation:header-decl");
 }
 
 static bool is_hidden(struct xml *xml, const char *name)
 {
-    const bool is_section = strcmp(name, "text:section") == 0;
-    if (!is_section && strcmp(name, "text:hidden-text") != 0) {
-        return false;
-    }
-    const char *display = xml__get(xml, "text:display");
-    const char *hidden = xml__get(xml, "text:is-hidden");
-    return (display != NULL && strcmp(display, "none") == 0) ||
-           (hidden != NULL && strcmp(hidden, "true") == 0);
+    return (strcmp(name, "text:section") == 0 || strcmp(name, "text:hidden-text") == 0) &&
+           (xml__is(xml, "text:display", "none") || xml__is(xml, "text:is-hidden", "true"));
 }
 
 static void open_element(void *arg, struct xml *xml, const char *name)

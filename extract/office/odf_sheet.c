@@ -189,8 +189,7 @@ static void begin_sheet(struct sheets *s, struct xml *xml)
 
 static bool is_hidden(const struct sheets *s, struct xml *xml)
 {
-    const char *visibility = xml__get(xml, "table:visibility");
-    return s->groups == 0 && visibility != NULL && strcmp(visibility, "collapse") == 0;
+    return s->groups == 0 && xml__is(xml, "table:visibility", "collapse");
 }
 
 static bool is_group(const char *name)

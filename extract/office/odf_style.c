@@ -55,8 +55,8 @@ static const char *attribute(struct xml *xml, const char *name)
 static void add_control(struct odf_styles *s, struct xml *xml, bool is_box)
 {
     const char *id = attribute(xml, xml__get(xml, "form:id") != NULL ? "form:id" : "?:id");
-    const bool is_ticked = strcmp(attribute(xml, "form:current-state"), "checked") == 0 ||
-                           strcmp(attribute(xml, "form:current-selected"), "true") == 0;
+    const bool is_ticked = xml__is(xml, "form:current-state", "checked") ||
+                           xml__is(xml, "form:current-selected", "true");
     struct buf text;
     struct slice value;
     buf_init(&text, VALUE_BYTES_MAX);
@@ -121,21 +121,18 @@ void odf_styles__open(struct odf_styles *s, struct xml *xml, const char *name)
     }
     struct odf_style *last = (void *)(s->styles.data + s->styles.len - sizeof(struct odf_style));
     if (strcmp(name, "text:list-level-style-number") == 0) {
-        const char *level = xml__get(xml, "text:level");
         const char *format = xml__get(xml, "style:num-format");
-        long n = level == NULL ? 0 : strtol(level, NULL, 10);
+        long n = xml__number(xml, "text:level", 0);
         if (n >= 1 && n <= 10 && format != NULL && format[0] != '\0') {
             last->numbered |= 1u << n;
         }
     } else if (strcmp(name, "style:text-properties") == 0) {
-        const char *weight = xml__get(xml, "fo:font-weight");
-        last->is_bold = weight != NULL && strcmp(weight, "bold") == 0;
+        last->is_bold = xml__is(xml, "fo:font-weight", "bold");
         read_text_properties(&last->run, xml);
     } else if (strcmp(name, "style:drawing-page-properties") == 0) {
-        last->is_hidden = strcmp(attribute(xml, "presentation:visibility"), "hidden") == 0;
+        last->is_hidden = xml__is(xml, "presentation:visibility", "hidden");
     } else if (strcmp(name, "style:table-properties") == 0) {
-        const char *display = xml__get(xml, "table:display");
-        last->is_hidden = display != NULL && strcmp(display, "false") == 0;
+        last->is_hidden = xml__is(xml, "table:display", "false");
     }
 }
 

@@ -36,8 +36,7 @@ static unsigned format_of(const struct odf_text *t)
 bool odf_text__open(struct odf_text *t, struct xml *xml, const char *name)
 {
     if (strcmp(name, "text:s") == 0) {
-        const char *count = xml__get(xml, "text:c");
-        long n = count == NULL ? 1 : strtol(count, NULL, 10);
+        long n = xml__number(xml, "text:c", 1);
         for (long i = 0; i < n && i < BLANKS_MAX; i++) {
             buf_append_char(&t->text, ' ');
         }

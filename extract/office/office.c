@@ -58,16 +58,14 @@ static void open_link(void *arg, struct xml *xml, const char *name)
     const char *id = xml__get(xml, "Id");
     const char *type = xml__get(xml, "Type");
     const char *target = xml__get(xml, "Target");
-    const char *mode = xml__get(xml, "TargetMode");
     if (strcmp(name, "rel:Relationship") != 0 || id == NULL || type == NULL || target == NULL ||
         l->links.len / sizeof(struct office_link) >= LINKS_MAX) {
         return;
     }
-    const char *word = strrchr(type, '/');
-    struct office_link link = { .is_outside = mode != NULL && strcmp(mode, "External") == 0 };
+    const char *word = basename(type);
+    struct office_link link = { .is_outside = xml__is(xml, "TargetMode", "External") };
     link.id = arena_strndup(l->arena, id, strlen(id));
-    link.type = arena_strndup(l->arena, word == NULL ? type : word + 1,
-                              strlen(word == NULL ? type : word + 1));
+    link.type = arena_strndup(l->arena, word, strlen(word));
     link.target = link.is_outside ? arena_strndup(l->arena, target, strlen(target))
                                   : office__resolve(l->arena, l->part, target);
     if (link.id != NULL && link.type != NULL && link.target != NULL) {
@@ -97,24 +95,14 @@ enum shoal_err office__links(struct zip *zip, const char *part, struct arena *ar
     const struct xml_reader reader = { .open = open_link, .arg = &l };
     buf_init(&l.links, LINKS_MAX * sizeof(struct office_link));
     enum shoal_err rc = xml__read(zip, name, &reader, why);
-    if (rc != SHOAL_OK) {
-        goto done;
-    }
-    rc = l.links.failed;
-    if (rc != SHOAL_OK || l.links.len == 0) {
-        goto done;
-    }
-    const size_t links = l.links.len / sizeof(struct office_link);
-    out->links = arena_array(arena, links, sizeof(*out->links));
-    if (out->links == NULL) {
-        rc = SHOAL_ENOMEM;
-        goto done;
-    }
-    memcpy(out->links, l.links.data, l.links.len);
-    out->len = links;
-    qsort(out->links, links, sizeof(*out->links), compare_ids);
-done:
+    struct slice links;
+    rc = rc == SHOAL_OK ? buf_keep(&l.links, arena, &links) : rc;
     buf_release(&l.links);
+    if (rc == SHOAL_OK) {
+        out->links = (void *)links.data;
+        out->len = links.len / sizeof(*out->links);
+        qsort(out->links, out->len, sizeof(*out->links), compare_ids);
+    }
     return rc;
 }
 

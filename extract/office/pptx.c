@@ -85,11 +85,6 @@ static enum slide_shape find_shape(const char *type, bool is_notes)
     return is_notes ? SHAPE_BOX : SHAPE_BODY;
 }
 
-static bool is_yes(const char *value)
-{
-    return value != NULL && (value[0] == '1' || value[0] == 't');
-}
-
 /* --- paragraphs ------------------------------------------------------------------------------- */
 
 static void begin_paragraph(struct pptx *p)
@@ -149,8 +144,7 @@ static void open_in_run(struct pptx *p, struct xml *xml, const char *name)
         p->symbol_font = 0;
     } else if (strcmp(name, "a:rPr") == 0) {
         const char *strike = xml__get(xml, "strike");
-        const char *baseline = xml__get(xml, "baseline");
-        const long height = baseline == NULL ? 0 : strtol(baseline, NULL, 10);
+        const long height = xml__number(xml, "baseline", 0);
         p->format = height > 0 ? STYLED_RAISED : height < 0 ? STYLED_LOWERED : 0;
         p->format |= strike != NULL && strcmp(strike, "noStrike") != 0 ? STYLED_STRUCK : 0;
     } else if (strcmp(name, "a:latin") == 0 || strcmp(name, "a:sym") == 0) {
@@ -199,13 +193,13 @@ static void open_frame(struct pptx *p, struct xml *xml, const char *name)
         p->in_table = true;
         p->has_header = false;
     } else if (strcmp(name, "a:tblPr") == 0) {
-        p->has_header = is_yes(xml__get(xml, "firstRow"));
+        p->has_header = xml__is_true(xml, "firstRow");
     } else if (strcmp(name, "a:tr") == 0) {
         grid__row(&p->grid);
     } else if (strcmp(name, "a:tc") == 0) {
-        p->cell_kind = is_yes(xml__get(xml, "vMerge"))   ? GRID_ABOVE
-                       : is_yes(xml__get(xml, "hMerge")) ? GRID_LEFT
-                                                         : GRID_TEXT;
+        p->cell_kind = xml__is_true(xml, "vMerge")   ? GRID_ABOVE
+                       : xml__is_true(xml, "hMerge") ? GRID_LEFT
+                                                     : GRID_TEXT;
         buf_reset(&p->cell);
     } else if (strcmp(name, "c:chart") == 0 || strcmp(name, "dgm:relIds") == 0) {
         const bool is_chart = name[0] == 'c';
@@ -231,7 +225,7 @@ static void open_shape(struct pptx *p, struct xml *xml, const char *name)
         p->picture = office__link(&p->slide_links, xml__get(xml, "r:embed"));
     } else if (strcmp(name, "p:nvGrpSpPr") == 0) {
         p->shape = SHAPE_GROUP;
-    } else if (strcmp(name, "p:cNvPr") == 0 && is_yes(xml__get(xml, "hidden"))) {
+    } else if (strcmp(name, "p:cNvPr") == 0 && xml__is_true(xml, "hidden")) {
         if (p->shape == SHAPE_GROUP && p->hidden_group == 0) {
             p->hidden_group = p->places.depth;
         }
@@ -251,8 +245,7 @@ static void open_element(void *arg, struct xml *xml, const char *name)
     struct pptx *p = arg;
     pptx_places__open(&p->places, xml, name);
     if (strcmp(name, "p:sld") == 0) {
-        const char *show = xml__get(xml, "show");
-        p->is_hidden = show != NULL && !is_yes(show);
+        p->is_hidden = xml__get(xml, "show") != NULL && !xml__is_true(xml, "show");
     }
     if (p->is_hidden || strcmp(name, "mc:Fallback") == 0) {
         xml__skip(xml);

@@ -38,9 +38,8 @@ void pptx_places__open(struct pptx_places *p, struct xml *xml, const char *name)
         p->shape = (struct pptx_placeholder){ .index = -1 };
     } else if (strcmp(name, "p:ph") == 0) {
         const char *type = xml__get(xml, "type");
-        const char *index = xml__get(xml, "idx");
         (void)snprintf(p->shape.type, sizeof(p->shape.type), "%s", type == NULL ? "body" : type);
-        p->shape.index = index == NULL ? 0 : strtol(index, NULL, 10);
+        p->shape.index = xml__number(xml, "idx", 0);
     } else if (strcmp(name, "p:grpSp") == 0) {
         if (p->depth++ < PPTX_GROUPS_MAX) {
             memset(&p->groups[p->depth - 1], 0, sizeof(p->groups[0]));

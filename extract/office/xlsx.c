@@ -73,9 +73,7 @@ static uint32_t number_of(struct xml *xml, const char *name)
 
 static bool is_hidden(struct xml *xml)
 {
-    const char *value = xml__get(xml, "hidden");
-    return value != NULL && (value[0] == '1' || value[0] == 't') &&
-           number_of(xml, "outlineLevel") == 0;
+    return xml__is_true(xml, "hidden") && number_of(xml, "outlineLevel") == 0;
 }
 
 static bool is_margin(const char *name)

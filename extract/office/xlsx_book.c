@@ -18,11 +18,6 @@ struct book_reading {
     unsigned font;
 };
 
-static bool is_yes(const char *value)
-{
-    return value != NULL && (value[0] == '1' || value[0] == 't');
-}
-
 /* --- texts ------------------------------------------------------------------------------------ */
 
 /* The elements of a font are the same in the styles and in a run. */
@@ -30,7 +25,9 @@ static void open_in_font(unsigned *font, struct xml *xml, const char *name)
 {
     const char *value = xml__get(xml, "val");
     if (strcmp(name, "s:b") == 0 || strcmp(name, "s:strike") == 0) {
-        *font |= value != NULL && !is_yes(value) ? 0 : name[2] == 'b' ? RUN_BOLD : STYLED_STRUCK;
+        *font |= value != NULL && !xml__is_true(xml, "val") ? 0
+                 : name[2] == 'b'                           ? RUN_BOLD
+                                                            : STYLED_STRUCK;
     } else if (value == NULL) {
         return;
     } else if (strcmp(name, "s:vertAlign") == 0) {
@@ -128,25 +125,20 @@ static void close_in_texts(void *arg, const char *name)
 
 /* --- styles ----------------------------------------------------------------------------------- */
 
-static long number_of(struct xml *xml, const char *name)
-{
-    const char *value = xml__get(xml, name);
-    return value == NULL ? 0 : strtol(value, NULL, 10);
-}
-
 static void open_in_styles(void *arg, struct xml *xml, const char *name)
 {
     struct book_reading *r = arg;
     const char *code = xml__get(xml, "formatCode");
     if (strcmp(name, "s:numFmt") == 0 && code != NULL) {
-        workbook__add_format(r->book, number_of(xml, "numFmtId"), slice_from_str(code));
+        workbook__add_format(r->book, xml__number(xml, "numFmtId", 0), slice_from_str(code));
     } else if (strcmp(name, "s:font") == 0) {
         r->font = 0;
     } else if (strcmp(name, "s:dxfs") == 0 || strcmp(name, "s:cellStyleXfs") == 0 ||
                strcmp(name, "mc:Fallback") == 0) {
         xml__skip(xml);
     } else if (strcmp(name, "s:xf") == 0) {
-        workbook__add_style(r->book, number_of(xml, "numFmtId"), (size_t)number_of(xml, "fontId"));
+        workbook__add_style(r->book, xml__number(xml, "numFmtId", 0),
+                            (size_t)xml__number(xml, "fontId", 0));
     } else {
         open_in_font(&r->font, xml, name);
     }
@@ -166,7 +158,7 @@ static void open_in_workbook(void *arg, struct xml *xml, const char *name)
 {
     struct book_reading *r = arg;
     if (strcmp(name, "s:workbookPr") == 0) {
-        r->book->from_1904 = is_yes(xml__get(xml, "date1904"));
+        r->book->from_1904 = xml__is_true(xml, "date1904");
         return;
     }
     if (strcmp(name, "s:sheet") != 0) {
