@@ -63,8 +63,7 @@ static const struct file_kind *find_ending(struct slice ending)
 /* The last ending that is known counts: "notes.md.bak" is Markdown, "access.log.1" a log. */
 static const struct file_kind *find_name(const char *name)
 {
-    const char *slash = strrchr(name, '/');
-    const char *begin = slash == NULL ? name : slash + 1;
+    const char *begin = basename(name);
     const char *end = begin + strlen(begin);
     const struct file_kind *kind = find_ending(slice_make(begin, (size_t)(end - begin)));
     while (kind == NULL && end > begin) {

@@ -18,17 +18,11 @@ bool kind__is_zip(struct slice bytes)
     return bytes.len >= 4 && memcmp(bytes.data, "PK\3\4", 4) == 0;
 }
 
-static const char *last_name(const char *path)
-{
-    const char *slash = strrchr(path, '/');
-    return slash == NULL ? path : slash + 1;
-}
-
 /* Folders, hidden files, and the attributes that macOS keeps beside each file. */
 static bool is_left_out(const char *path)
 {
     path += strncmp(path, "./", 2) == 0 ? 2 : 0;
-    return last_name(path)[0] == '\0' || path[0] == '.' || strstr(path, "/.") != NULL ||
+    return basename(path)[0] == '\0' || path[0] == '.' || strstr(path, "/.") != NULL ||
            strncmp(path, "__MACOSX/", strlen("__MACOSX/")) == 0;
 }
 
@@ -83,7 +77,7 @@ static enum shoal_err write_files(struct zip *zip, const struct slack_export *sl
         if (is_left_out(zip__name(zip, i))) {
             continue;
         }
-        if (leftover_has_name(last_name(zip__name(zip, i)))) {
+        if (leftover_has_name(basename(zip__name(zip, i)))) {
             markup_warn(out, "editors' copies and system files in it are left out");
             continue;
         }
@@ -116,12 +110,12 @@ static enum shoal_err write_files(struct zip *zip, const struct slack_export *sl
 enum shoal_err kind__zip(struct slice bytes, struct markup *out, struct errbuf *why)
 {
     struct zip *zip;
-    const char *ending = strrchr(last_name(markup_name(out)), '.');
+    const char *ending = strrchr(basename(markup_name(out)), '.');
     enum shoal_err rc = zip__open(bytes, &zip, why);
     if (rc != SHOAL_OK) {
         return rc;
     }
-    if (ending != NULL && strcasestr(last_name(markup_name(out)), ".zip") == NULL) {
+    if (ending != NULL && strcasestr(basename(markup_name(out)), ".zip") == NULL) {
         rc = err_set(why, SHOAL_EUNSUPPORTED,
                      "this is a ZIP archive of some program; name it .zip to have its files read");
     } else {

@@ -2,23 +2,12 @@
 
 #include "base/bytes.h"
 
+#include <utf8proc.h>
+
 size_t letter__put(char out[LETTER_BYTES_MAX], uint32_t letter)
 {
-    if (letter > 0x10FFFF || (letter >= 0xD800 && letter < 0xE000)) {
-        letter = LETTER_UNKNOWN;
-    }
-    if (letter < 0x80) {
-        out[0] = (char)letter;
-        return 1;
-    }
-    size_t len = letter < 0x800 ? 2 : letter < 0x10000 ? 3 : 4;
-    for (size_t i = len - 1; i > 0; i--) {
-        out[i] = (char)(0x80 | (letter & 0x3F));
-        letter >>= 6;
-    }
-    static const unsigned char marks[] = { 0, 0, 0xC0, 0xE0, 0xF0 };
-    out[0] = (char)(marks[len] | letter);
-    return len;
+    const uint32_t code = utf8proc_codepoint_valid((int32_t)letter) ? letter : LETTER_UNKNOWN;
+    return (size_t)utf8proc_encode_char((int32_t)code, (utf8proc_uint8_t *)out);
 }
 
 uint32_t letter__take(struct slice *text)

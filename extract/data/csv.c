@@ -96,10 +96,7 @@ static struct slice take_cell(struct csv *c)
                                                           : NULL;
     if (quote != NULL) {
         cell = slice_make(first + 1, (size_t)(quote - first - 1));
-        for (const char *at = cell.data; (at = memchr(at, '\n', (size_t)(quote - at))) != NULL;) {
-            c->next_line++;
-            at++;
-        }
+        c->next_line += (uint32_t)lines_count_ends(cell);
         cell = inner > 0 ? undouble(c, cell) : cell;
         begin = quote + 1;
     } else {

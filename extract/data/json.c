@@ -306,12 +306,8 @@ static bool next_element(struct slice *rest, struct slice *key, struct slice *el
 /* Counts the lines up to a place behind the last one. */
 static void go_to(struct text_lines *place, const char *where)
 {
-    size_t len = (size_t)(where - place->rest.data);
-    for (const char *at = place->rest.data;
-         (at = memchr(at, '\n', (size_t)(where - at))) != NULL;) {
-        place->number++;
-        at++;
-    }
+    const size_t len = (size_t)(where - place->rest.data);
+    place->number += (uint32_t)lines_count_ends(slice_make(place->rest.data, len));
     place->rest = line_from(place->rest, len);
 }
 

@@ -387,18 +387,6 @@ static bool is_code(const struct asciidoc *a)
            line_begins(a->attributes, "[literal") || line_begins(a->attributes, "[verse");
 }
 
-/* Lines up to an empty one that stand as they are. */
-static void put_lines(struct asciidoc *a)
-{
-    const char *begin = a->lines.line.data;
-    uint32_t number = a->lines.number;
-    while (!line_is_blank(lines_peek(&a->lines))) {
-        (void)lines_next(&a->lines);
-    }
-    markup_line(a->paragraph.out, number);
-    markup_lines(a->paragraph.out, slice_make(begin, (size_t)(a->lines.rest.data - begin)));
-}
-
 static void put_line(struct asciidoc *a)
 {
     struct slice line = a->lines.line;
@@ -426,7 +414,7 @@ static void put_line(struct asciidoc *a)
     } else if (begin_item(a, line, &text)) {
         paragraph__add(&a->paragraph, expand(a, text), a->lines.number);
     } else if (is_first && (line_has_blank(line, 0) || is_code(a))) {
-        put_lines(a);
+        paragraph__listing(&a->paragraph, &a->lines);
     } else if (is_first && line.data[0] == '.' && line.len > 1 && line.data[1] != '.') {
         paragraph__add(&a->paragraph, expand(a, line_from(line, 1)), a->lines.number); /* a title */
         paragraph__end(&a->paragraph);

@@ -59,7 +59,7 @@ static struct slice find_body(struct slice page)
     }
     struct slice rest = slice_make(begin, page.len - (size_t)(begin - page.data));
     size_t len = tag_len(rest);
-    rest = slice_make(rest.data + len, rest.len - len);
+    rest = line_from(rest, len);
     const char *end = find_tag(rest, "</body");
     return end == NULL ? rest : slice_make(rest.data, (size_t)(end - rest.data));
 }
@@ -71,15 +71,15 @@ void epub_page__append(struct slice page, struct buf *out)
         const char *tag = memchr(rest.data, '<', rest.len);
         size_t text = tag == NULL ? rest.len : (size_t)(tag - rest.data);
         buf_append(out, rest.data, text);
-        rest = slice_make(rest.data + text, rest.len - text);
+        rest = line_from(rest, text);
         if (rest.len >= 4 && memcmp(rest.data, "<!--", 4) == 0) {
             const char *end = memmem(rest.data, rest.len, "-->", 3);
             size_t len = end == NULL ? rest.len : (size_t)(end + 3 - rest.data);
-            rest = slice_make(rest.data + len, rest.len - len);
+            rest = line_from(rest, len);
         } else if (rest.len > 0) {
             size_t len = tag_len(rest);
             append_tag(slice_make(rest.data, len), out);
-            rest = slice_make(rest.data + len, rest.len - len);
+            rest = line_from(rest, len);
         }
     }
 }

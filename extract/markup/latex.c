@@ -24,9 +24,7 @@ struct latex {
 /* Goes on by some bytes and counts the lines. */
 static void advance(struct latex *t, size_t len)
 {
-    for (size_t i = 0; i < len; i++) {
-        t->line += t->rest.data[i] == '\n';
-    }
+    t->line += (uint32_t)lines_count_ends(slice_make(t->rest.data, len));
     t->rest = line_from(t->rest, len);
 }
 

@@ -70,18 +70,14 @@ static bool append_output(struct json_value output, struct buf *room, struct buf
 static void append_cell(struct markup *m, struct json_value cell, const char *language,
                         struct buf *room, struct buf *out)
 {
-    struct slice type = slice_make("", 0);
     struct json_value source;
     struct json_value value;
     struct json_value output;
     room->len = 0;
-    if (json_get(cell, "cell_type", &value)) {
-        (void)json_string(value, &type);
-    }
     if (json_get(cell, "source", &source) || json_get(cell, "input", &source)) {
         append_text(source, room);
     }
-    if (!slice_is(type, "code")) {
+    if (!json_has_string(cell, "cell_type", "code")) {
         buf_append_slice(out, buf_slice(room));
         buf_append_str(out, "\n\n");
         return;

@@ -86,6 +86,16 @@ void paragraph__heading(struct paragraph *p, unsigned level, struct slice text, 
     markup_heading(p->out, level, paragraph__shown(p, text));
 }
 
+void paragraph__listing(struct paragraph *p, struct text_lines *lines)
+{
+    const char *begin = lines->line.data;
+    markup_line(p->out, lines->number);
+    while (!line_is_blank(lines_peek(lines))) {
+        (void)lines_next(lines);
+    }
+    markup_lines(p->out, slice_make(begin, (size_t)(lines->rest.data - begin)));
+}
+
 void paragraph__warn_if_cut(struct markup *out, struct buf *text)
 {
     if (text->failed == SHOAL_ETOOBIG) {

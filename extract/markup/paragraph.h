@@ -4,6 +4,7 @@
 #define SHOAL_EXTRACT_MARKUP_PARAGRAPH_H
 
 #include "base/buf.h"
+#include "base/scan.h"
 #include "base/slice.h"
 #include "extract/markup.h"
 
@@ -44,6 +45,8 @@ void paragraph__end(struct paragraph *p);
 struct slice paragraph__shown(struct paragraph *p, struct slice text);
 /* Writes a heading. Its text is cleaned as well. */
 void paragraph__heading(struct paragraph *p, unsigned level, struct slice text, uint32_t line);
+/* Writes the lines from the present one up to an empty one as they are. */
+void paragraph__listing(struct paragraph *p, struct text_lines *lines);
 
 /* Warns if a reader's buffer had no room for all of its text, and lets it take text again. A
  * lack of memory ends the document instead. */

@@ -356,13 +356,7 @@ static void put_block(struct rst *r, size_t indent, unsigned lists)
         put_explicit(r, indent, lists);
     } else if (line_begins(line, ">>> ")) {
         paragraph__end(&r->paragraph);
-        uint32_t number = r->lines.number;
-        const char *begin = r->lines.line.data;
-        while (!line_is_blank(lines_peek(&r->lines))) {
-            (void)lines_next(&r->lines);
-        }
-        markup_line(r->paragraph.out, number);
-        markup_lines(r->paragraph.out, slice_make(begin, (size_t)(r->lines.rest.data - begin)));
+        paragraph__listing(&r->paragraph, &r->lines);
     } else if (marker_len(line, &marker) > 0) {
         size_t len = marker_len(line, &marker);
         paragraph__end(&r->paragraph);

@@ -3,31 +3,28 @@
  * A page may hold a formula several times: as MathML for those who listen, as spans or a picture
  * for those who look, as TeX for the script that made these. The MathML is the one that is read; it
  * is often hidden. Where there is none, the TeX or the picture's text stands as it is. */
+#include "base/scan.h"
 #include "text/parse/html.h"
 
 #include "text/clean.h"
 
 #include <string.h>
-#include <strings.h>
 
 /* Classes of what KaTeX, MathJax, MediaWiki and LaTeXML put around all forms of a formula. */
-static const char *const frames[] = { "katex",           "MathJax",       "MathJax_Display",
-                                      "MathJax_SVG",     "MathJax_CHTML", "mjx-chtml",
-                                      "mwe-math-element" };
+static const char frames[] =
+    "katex MathJax MathJax_Display MathJax_SVG MathJax_CHTML mjx-chtml mwe-math-element";
 /* Classes of pictures whose text is the formula. */
-static const char *const pictures[] = { "mwe-math-fallback-image-inline",
-                                        "mwe-math-fallback-image-display", "tex", "latex", "math" };
+static const char pictures[] =
+    "mwe-math-fallback-image-inline mwe-math-fallback-image-display tex latex math";
 
-static bool has_class(const GumboNode *element, const char *const *classes, size_t len)
+static bool has_class(const GumboNode *element, const char *classes)
 {
     static const char blanks[] = " \t\r\n\f";
     const char *value = html__attribute(element, "class");
     for (const char *p = value + strspn(value, blanks); *p != '\0'; p += strspn(p, blanks)) {
         size_t word = strcspn(p, blanks);
-        for (size_t i = 0; i < len; i++) {
-            if (strlen(classes[i]) == word && memcmp(classes[i], p, word) == 0) {
-                return true;
-            }
+        if (line_is_one_of(slice_make(p, word), classes)) {
+            return true;
         }
         p += word;
     }
@@ -41,16 +38,16 @@ static bool is_named(const GumboNode *node, const char *name)
     }
     GumboStringPiece tag = node->v.element.original_tag;
     gumbo_tag_from_original_text(&tag);
-    return tag.length == strlen(name) && strncasecmp(tag.data, name, tag.length) == 0;
+    return line_is(slice_make(tag.data, tag.length), name);
 }
 
 /* --- MathML --------------------------------------------------------------------------------- */
 
 static void put_node(const GumboNode *node, struct buf *out);
 
-static void put_children(const GumboNode *node, unsigned from, struct buf *out)
+static void put_children(const GumboNode *node, struct buf *out)
 {
-    for (unsigned i = from; i < html__children(node); i++) {
+    for (unsigned i = 0; i < html__children(node); i++) {
         put_node(html__child(node, i), out);
     }
 }
@@ -174,7 +171,7 @@ static void put_table(const GumboNode *table, struct buf *out)
         buf_append_str(out, i > 0 ? "; " : "");
         for (unsigned k = 0; argument(row, k) != NULL; k++) {
             buf_append_str(out, k > 0 ? ", " : "");
-            put_children(argument(row, k), 0, out);
+            put_children(argument(row, k), out);
         }
     }
     buf_append_char(out, ')');
@@ -216,12 +213,12 @@ static void put_node(const GumboNode *node, struct buf *out)
         put_leaf(node, out);
     } else if (is_named(node, "msqrt")) {
         buf_append_str(out, "\xE2\x88\x9A(");
-        put_children(node, 0, out);
+        put_children(node, out);
         buf_append_char(out, ')');
     } else if (is_named(node, "mtable")) {
         put_table(node, out);
     } else if (!is_named(node, "annotation") && !is_named(node, "annotation-xml")) {
-        put_children(node, 0, out);
+        put_children(node, out);
     }
 }
 
@@ -287,7 +284,7 @@ static void put_math(struct html_walk *w, const GumboNode *math)
 {
     struct buf text;
     buf_init(&text, w->raw.max);
-    put_children(math, 0, &text);
+    put_children(math, &text);
     const GumboNode *tex = text.len == 0 ? find(math, is_annotation) : NULL;
     buf_append_slice(&w->raw, buf_slice(&text));
     html__keep_error(w, &text);
@@ -320,13 +317,11 @@ bool html__formula(struct html_walk *w, const GumboNode *node)
         put_text_of(w, node);
         return true;
     }
-    if (html__is(node, GUMBO_TAG_IMG) &&
-        has_class(node, pictures, sizeof(pictures) / sizeof(pictures[0]))) {
+    if (html__is(node, GUMBO_TAG_IMG) && has_class(node, pictures)) {
         put_tex(w, html__attribute(node, "alt"));
         return true;
     }
-    bool is_frame = is_named(node, "mjx-container") ||
-                    has_class(node, frames, sizeof(frames) / sizeof(frames[0]));
+    bool is_frame = is_named(node, "mjx-container") || has_class(node, frames);
     if (!is_frame || html__has_prose(node)) {
         return false;
     }

@@ -7,7 +7,6 @@
 #include "text/clean.h"
 
 #include <string.h>
-#include <strings.h>
 
 #define TAGS_BYTES_MAX (64 * METADATA_VALUE_MAX)
 
@@ -84,8 +83,7 @@ void metadata__release(struct metadata *m)
 static size_t rank_of(struct slice name)
 {
     size_t rank = 0;
-    while (rank < NAMES && (strlen(names[rank].name) != name.len ||
-                            strncasecmp(names[rank].name, name.data, name.len) != 0)) {
+    while (rank < NAMES && !line_is(name, names[rank].name)) {
         rank++;
     }
     return rank;

@@ -1,10 +1,10 @@
+#include "base/scan.h"
 #include "extract/letter.h"
 #include "extract/pdf/table/draft.h"
 
 #include <ctype.h>
 #include <stdlib.h>
 #include <string.h>
-#include <strings.h>
 
 /* Sizes between two cells, at least. Columns of numbers are often set very close. */
 #define TEXT_GAP 0.72f
@@ -29,12 +29,7 @@ static bool is_blank_mark(struct slice text)
 {
     static const char *const marks[] = { "n/a", "na", "n.a.", "n.a", "(na)", "(x)", "(z)", "(d)",
                                          "(s)", "nd", "n.d.", "nil", "x",    "ns",  "nr" };
-    for (size_t i = 0; i < sizeof(marks) / sizeof(marks[0]); i++) {
-        if (text.len == strlen(marks[i]) && strncasecmp(text.data, marks[i], text.len) == 0) {
-            return true;
-        }
-    }
-    return false;
+    return WORD_IS_AMONG(text, marks);
 }
 
 static bool is_year(struct slice text)
@@ -170,11 +165,7 @@ static bool ends_number(uint32_t c)
 
 static bool is_dots(struct slice text)
 {
-    size_t len = 0;
-    while (len < text.len && text.data[len] == '.') {
-        len++;
-    }
-    return len == text.len;
+    return text.len == 0 || line_has_only(text, ".");
 }
 
 static bool joins_phrase(const struct pdf_rules *rules, const struct pdf_word *a,
