@@ -20,7 +20,7 @@ struct acted_user {
 
 static bool is_acting(struct slice credential)
 {
-    return credential.len >= PREFIX_LEN && memcmp(credential.data, ACTING_PREFIX, PREFIX_LEN) == 0;
+    return slice_begins(credential, ACTING_PREFIX);
 }
 
 /* Takes the outermost names off. Without their closing colon, the rest has no data. */

@@ -59,13 +59,11 @@ static void add_key_limits(const struct auth_request *request, struct slice id,
                            struct caller *payer, bool *ok)
 {
     const struct catalog_tenant *t = catalog_tenants_find(request->map, payer->tenant);
-    for (size_t i = 0; t != NULL && i < t->keys_len; i++) {
-        const struct access_key *k = &t->keys[i];
-        if (slice_is(id, k->id) && k->rules != NULL) {
-            (void)snprintf(payer->name, sizeof(payer->name), "%s/%s", t->name, k->id);
-            auth__add_limits(payer, request->arena, LIMIT_KEY, slice_from_str(payer->name),
-                             k->rules, ok);
-        }
+    const struct access_key *k = t == NULL ? NULL : catalog_tenant_key(t, id);
+    if (k != NULL && k->rules != NULL) {
+        (void)snprintf(payer->name, sizeof(payer->name), "%s/%s", t->name, k->id);
+        auth__add_limits(payer, request->arena, LIMIT_KEY, slice_from_str(payer->name), k->rules,
+                         ok);
     }
 }
 

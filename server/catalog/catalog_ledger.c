@@ -15,17 +15,14 @@
 
 /* --- the list --------------------------------------------------------------------------------- */
 
-static int compare(const struct catalog_ledger_entry *a, const struct catalog_ledger_entry *b)
+static int compare(const void *left, const void *right)
 {
+    const struct catalog_ledger_entry *a = left;
+    const struct catalog_ledger_entry *b = right;
     if (a->budget != b->budget) {
         return a->budget < b->budget ? -1 : 1;
     }
     return (a->ends_s > b->ends_s) - (a->ends_s < b->ends_s);
-}
-
-static int by_budget(const void *a, const void *b)
-{
-    return compare(a, b);
 }
 
 /* NULL: there is none. */
@@ -33,7 +30,7 @@ static struct catalog_ledger_entry *find(const struct catalog_ledger_entry *sort
                                          uint64_t budget, uint64_t ends_s)
 {
     const struct catalog_ledger_entry wanted = { .budget = budget, .ends_s = ends_s };
-    return len == 0 ? NULL : bsearch(&wanted, sorted, len, sizeof(wanted), by_budget);
+    return len == 0 ? NULL : bsearch(&wanted, sorted, len, sizeof(wanted), compare);
 }
 
 uint64_t catalog_ledger_taken(const struct catalog_map *m, uint64_t budget, uint64_t ends_s)
@@ -138,7 +135,7 @@ static void sort_in(struct ledger_draft *d)
     size_t left = l->len - d->sorted_len;
     size_t old = d->sorted_len;
     memcpy(added, l->list + old, left * sizeof(added[0]));
-    qsort(added, left, sizeof(added[0]), by_budget);
+    qsort(added, left, sizeof(added[0]), compare);
     for (size_t to = l->len; left > 0; to--) {
         const bool is_old = old > 0 && compare(&l->list[old - 1], &added[left - 1]) > 0;
         l->list[to - 1] = is_old ? l->list[--old] : added[--left];
@@ -342,7 +339,7 @@ enum shoal_err catalog_ledger_set(struct catalog_map *m, struct catalog_ledger_e
     if (len > CATALOG_LEDGER_MAX) {
         return SHOAL_ECORRUPT;
     }
-    qsort(entries, len, sizeof(entries[0]), by_budget);
+    qsort(entries, len, sizeof(entries[0]), compare);
     for (size_t i = 1; i < len; i++) {
         if (compare(&entries[i - 1], &entries[i]) == 0) {
             return SHOAL_ECORRUPT;

@@ -313,11 +313,8 @@ void catalog_replicas_avoid(struct catalog_map *m, const uint64_t *nodes, size_t
 
 static struct catalog_replica *replica_on(struct catalog_shard *shard, uint64_t node)
 {
-    size_t i = 0;
-    while (i < shard->replicas_len && shard->replicas[i].node != node) {
-        i++;
-    }
-    return i < shard->replicas_len ? &shard->replicas[i] : NULL;
+    const struct catalog_replica *r = catalog_shard_on(shard, node);
+    return r == NULL ? NULL : &shard->replicas[r - shard->replicas];
 }
 
 static enum shoal_err move_to(const struct catalog_map *m, struct catalog_shard *shard,

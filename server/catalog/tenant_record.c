@@ -36,7 +36,7 @@ static enum shoal_err take_hex(struct json_reader *r, struct json_value v, void 
     return strspn(chars_out, "0123456789abcdef") == len ? SHOAL_OK : SHOAL_EPROTO;
 }
 
-static void write_patterns(struct json_writer *w, const void *patterns)
+void tenant_record_write_patterns(struct json_writer *w, const void *patterns)
 {
     json_begin_array(w);
     for (const char *p = *(const char *const *)patterns; *p != '\0'; p += strlen(p) + 1) {
@@ -80,7 +80,8 @@ static enum shoal_err take_former(struct json_reader *r, struct json_value v, vo
 }
 
 static const struct json_type right_type = { JSON_WORD_TYPE(right_names) };
-static const struct json_type patterns_type = { .write = write_patterns, .take = take_patterns };
+static const struct json_type patterns_type = { .write = tenant_record_write_patterns,
+                                                .take = take_patterns };
 static const struct json_key key_keys[] = {
     { KEY("id", id), .take = take_hex },
     { KEY("sum", sum), .take = take_hex },

@@ -10,6 +10,8 @@
 #define TENANT_TEXT_MAX (1u << 20)
 
 extern const struct json_type tenant_record_type;
+/* Writes the member `patterns` of a key, given by its address, as an array. */
+void tenant_record_write_patterns(struct json_writer *w, const void *patterns);
 /* With a reference for the caller. `text`: as it was kept; empty: it is printed anew.
  * SHOAL_ECORRUPT says what is wrong, SHOAL_ENOMEM. */
 SHOAL_MUST_CHECK enum shoal_err tenant_record_read(struct json_value v, struct slice text,

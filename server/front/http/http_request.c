@@ -101,20 +101,11 @@ static enum shoal_err split_args(struct http_request *req, struct slice query, s
 /* "http://host/path" is what a client sends to a proxy; the path is what counts here. */
 static struct slice strip_authority(struct slice target)
 {
-    static const char *const schemes[] = { "http://", "https://" };
-    for (size_t i = 0; i < 2; i++) {
-        size_t len = strlen(schemes[i]);
-        if (target.len < len || strncasecmp(target.data, schemes[i], len) != 0) {
-            continue;
-        }
-        const char *end = target.data + target.len;
-        const char *at = target.data + len;
-        while (at < end && *at != '/' && *at != '?') {
-            at++;
-        }
-        return slice_make(at, (size_t)(end - at));
+    size_t at = line_begins(target, "http://") ? 7 : line_begins(target, "https://") ? 8 : 0;
+    while (at > 0 && at < target.len && target.data[at] != '/' && target.data[at] != '?') {
+        at++;
     }
-    return target;
+    return slice_make(target.data + at, target.len - at);
 }
 
 enum shoal_err http_request_set_target(struct http_request *req, struct slice target,

@@ -32,12 +32,6 @@ enum shoal_err rest_points_begin(struct rest_call *call, struct rest_points *out
     return rc;
 }
 
-enum shoal_err rest_points_at(struct rest_call *call, enum shoal_err rc, const char *place,
-                              size_t index)
-{
-    return err_at(&call->base.why, rc, "%s[%zu]", place, index);
-}
-
 struct shard_fetch rest_points_fetch(const struct rest_select *payload, uint32_t spaces)
 {
     return (struct shard_fetch){ .with_payload = payload->kind != REST_SELECT_NONE,

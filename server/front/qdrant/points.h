@@ -20,9 +20,6 @@ struct rest_points {
 /* Finds the collection first, since a body is understood by its dimension. SHOAL_ENOTFOUND,
  * SHOAL_EPARSE. */
 SHOAL_MUST_CHECK enum shoal_err rest_points_begin(struct rest_call *call, struct rest_points *out);
-/* "<place>[<index>]: " before the text of a part of a batch. Returns rc. */
-enum shoal_err rest_points_at(struct rest_call *call, enum shoal_err rc, const char *place,
-                              size_t index);
 
 /* What a select makes it necessary to fetch. */
 struct shard_fetch rest_points_fetch(const struct rest_select *payload, uint32_t spaces);

@@ -143,7 +143,7 @@ static enum shoal_err put_answers(struct rest_call *call, const struct search_ba
         struct searched *s = &b->searched[i];
         if (s->rc != SHOAL_OK) {
             call->base.why = s->why;
-            return rest_points_at(call, s->rc, "searches", i);
+            return err_at(&call->base.why, s->rc, "searches[%zu]", i);
         }
         if (s->coverage.asked > 0) {
             call_cover(&call->base, &s->coverage);

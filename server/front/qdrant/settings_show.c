@@ -2,6 +2,7 @@
  * in force, or, for settings that have no counterpart here, the value that clients know as their
  * default. */
 #include "base/json/json_view.h"
+#include "base/scan.h"
 #include "base/scope.h"
 #include "server/catalog/catalog_replicas.h"
 #include "server/catalog/zones_json.h"
@@ -222,34 +223,28 @@ enum shoal_err rest_settings_of(const struct catalog_collection *c, struct arena
 }
 
 /* The default stands first. */
-static const char *const efforts[] = { "\"medium\"", "\"low\"", "\"high\"", "\"xhigh\"" };
-static const char *const algorithms[] = { "\"auto\"", "\"hnsw\"" };
-static const char *const rescorings[] = { "\"auto\"", "\"by_segment\"", "\"by_shard\"" };
-static const char *const id_trackers[] = { "{}", "{\"memory\":\"cold\"}", "{\"memory\":\"cached\"}",
-                                           "{\"memory\":\"pinned\"}" };
+#define EFFORTS "\"medium\" \"low\" \"high\" \"xhigh\""
+#define ALGORITHMS "\"auto\" \"hnsw\""
+#define RESCORINGS "\"auto\" \"by_segment\" \"by_shard\""
+#define ID_TRACKERS "{} {\"memory\":\"cold\"} {\"memory\":\"cached\"} {\"memory\":\"pinned\"}"
 
-static struct slice valid_or_default(struct slice json, const char *const *valid, size_t len)
+static struct slice valid_or_default(struct slice json, const char *valid)
 {
-    for (size_t i = 0; i < len; i++) {
-        if (slice_is(json, valid[i])) {
-            return json;
-        }
-    }
-    return slice_from_str(valid[0]);
+    return line_is_one_of(json, valid) ? json : slice_make(valid, strcspn(valid, " "));
 }
 
 static void reset_invalid_graph(struct graph_settings *s)
 {
     if (s != NULL) {
-        s->effort_level = valid_or_default(s->effort_level, efforts, LEN(efforts));
-        s->algorithm = valid_or_default(s->algorithm, algorithms, LEN(algorithms));
+        s->effort_level = valid_or_default(s->effort_level, EFFORTS);
+        s->algorithm = valid_or_default(s->algorithm, ALGORITHMS);
     }
 }
 
 void rest_settings_reset_invalid(struct collection_settings *s)
 {
-    s->id_tracker = valid_or_default(s->id_tracker, id_trackers, LEN(id_trackers));
-    s->rescoring = valid_or_default(s->rescoring, rescorings, LEN(rescorings));
+    s->id_tracker = valid_or_default(s->id_tracker, ID_TRACKERS);
+    s->rescoring = valid_or_default(s->rescoring, RESCORINGS);
     reset_invalid_graph(s->graph);
     for (size_t i = 0; i < s->vectors.len; i++) {
         reset_invalid_graph(s->vectors.list[i].settings->graph);

@@ -138,7 +138,7 @@ static enum shoal_err put_done(struct update_batch *b, size_t len)
         const struct done *d = &b->done[i];
         if (d->rc != SHOAL_OK) {
             call->base.why = d->why;
-            return i == 0 ? rest_points_at(call, d->rc, "operations", i)
+            return i == 0 ? err_at(&call->base.why, d->rc, "operations[0]")
                           : err_prefix(&call->base.why, d->rc,
                                        "operations[%zu], after those before it were applied", i);
         }

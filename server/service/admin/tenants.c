@@ -4,6 +4,7 @@
 #include "base/scope.h"
 #include "server/auth/access.h"
 #include "server/catalog/catalog_command.h"
+#include "server/catalog/tenant_record.h"
 #include "server/catalog/zones_json.h"
 #include "server/directory/directory_version.h"
 #include "server/gateway/gateway_config.h"
@@ -27,17 +28,9 @@ static const char *const right_words[] = {
 };
 static const struct json_type right_type = { JSON_WORD_TYPE(right_words) };
 
-static void write_patterns(struct json_writer *w, const void *value)
-{
-    json_begin_array(w);
-    for (const char *p = *(const char *const *)value; *p != '\0'; p += strlen(p) + 1) {
-        json_put_str(w, p);
-    }
-    json_end_array(w);
-}
-
 static const struct json_type patterns_type = {
-    .schema = "{\"type\":\"array\",\"items\":{\"type\":\"string\"}}", .write = write_patterns
+    .schema = "{\"type\":\"array\",\"items\":{\"type\":\"string\"}}",
+    .write = tenant_record_write_patterns
 };
 
 /* The checksums that prove a key are not shown. */
