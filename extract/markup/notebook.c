@@ -2,6 +2,7 @@
  * of code. Pictures are left out. */
 #include "base/buf.h"
 #include "base/json/json.h"
+#include "base/json/json_members.h"
 #include "base/scan.h"
 #include "extract/kind.h"
 

@@ -1,7 +1,6 @@
 #include "extract/markup/rst_inline.h"
 
 #include "base/scan.h"
-#include "extract/markup/rst_icon.h"
 #include "extract/markup/rst_substitution.h"
 #include "extract/markup/rst_targets.h"
 
@@ -207,6 +206,43 @@ static size_t marked_len(struct slice text, const char *mark)
     return end == NULL || end == text.data + len ? 0 : (size_t)(end - text.data) + len;
 }
 
+/* The roles by which sphinx-design shows an icon, as in ":octicon:`check;1em;sd-text-success`".
+ * The role is given with both its colons. */
+static bool is_icon_role(struct slice role)
+{
+    return line_is_one_of(role, ":octicon: :fa: :fab: :far: :fas:") || line_begins(role, ":fa-") ||
+           line_begins(role, ":material-");
+}
+
+static struct slice without_ending(struct slice name, const char *ending)
+{
+    const size_t len = strlen(ending);
+    const bool has_ending = name.len > len && slice_is(line_from(name, name.len - len), ending);
+    return slice_make(name.data, has_ending ? name.len - len : name.len);
+}
+
+/* A circle around an icon, or a filling, does not change what it means. */
+static struct slice plain_name(struct slice name)
+{
+    name = line_begins(name, "circle-") ? line_from(name, strlen("circle-")) : name;
+    return without_ending(without_ending(without_ending(name, "-fill"), "-circle"), "_circle");
+}
+
+/* Returns "yes", "no", or the icon's name, which is a part of the role's content. */
+static struct slice icon_word(struct slice content)
+{
+    const char *style = memchr(content.data, ';', content.len);
+    const struct slice name = line_trim(
+        slice_make(content.data, style == NULL ? content.len : (size_t)(style - content.data)));
+    if (line_is_one_of(plain_name(name), "check thumbsup thumbs-up thumb_up")) {
+        return SLICE_LIT("yes");
+    }
+    if (line_is_one_of(plain_name(name), "x times xmark thumbsdown thumbs-down thumb_down")) {
+        return SLICE_LIT("no");
+    }
+    return name;
+}
+
 static void clean(struct rst_targets *targets, struct slice text, size_t *budget, struct buf *out)
 {
     static const char *const marks[] = { "``", "**", "*" };
@@ -229,8 +265,8 @@ static void clean(struct rst_targets *targets, struct slice text, size_t *budget
         }
         if (len == 0 && (len = marked_len(rest, "`")) > 0) {
             const struct slice inner = slice_make(rest.data + 1, len - 2);
-            if (rst_icon__is_role(role)) {
-                buf_append_slice(out, rst_icon__word(inner));
+            if (is_icon_role(role)) {
+                buf_append_slice(out, icon_word(inner));
             } else if (!slice_is(role, ":ref:") || !append_title(targets, inner, out)) {
                 append_link(targets, inner, line_begins(line_from(rest, len), "_"), out);
             }

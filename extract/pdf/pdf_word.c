@@ -1,7 +1,6 @@
 #include "extract/pdf/pdf_word.h"
 
 #include "extract/letter.h"
-#include "extract/pdf/pdf_accent.h"
 #include "extract/pdf/pdf_script.h"
 #include "text/styled.h"
 
@@ -145,6 +144,43 @@ static unsigned find_style(const struct pdf_word *line, const struct pdf_glyph *
            (is_smaller && height < -0.08f && !g->is_picture ? STYLED_LOWERED : 0);
 }
 
+/* Accents that a PDF file draws beside their letter, as TeX does with its own fonts: "J´erˆome".
+ * Returns one letter for both; 0 when there is none such. */
+static uint32_t join_accent(uint32_t accent, uint32_t letter)
+{
+    static const struct {
+        uint32_t accent;
+        const char *pairs; /* a letter without and with it, and so on */
+    } accents[] = {
+        { 0x60, "aàeèiìoòuùAÀEÈIÌOÒUÙ" },
+        { 0xB4, "aáeéiíoóuúyýcćnńsśzźrŕlĺAÁEÉIÍOÓUÚYÝCĆNŃSŚZŹ" },
+        { 0x2C6, "aâeêiîoôuûAÂEÊIÎOÔUÛ" },
+        { 0x5E, "aâeêiîoôuûAÂEÊIÎOÔUÛ" },
+        { 0x2DC, "aãnñoõAÃNÑOÕ" },
+        { 0x7E, "aãnñoõAÃNÑOÕ" },
+        { 0xA8, "aäeëiïoöuüyÿAÄEËIÏOÖUÜ" },
+        { 0x2C7, "cčeěnňrřsšzždďtťlľCČEĚNŇRŘSŠZŽDĎTŤ" },
+        { 0x2DA, "aåuůAÅUŮ" },
+        { 0xB0, "aåuůAÅUŮ" },
+        { 0xB8, "cçsşCÇSŞ" },
+        { 0x2D8, "aăgğAĂGĞ" },
+        { 0x2DD, "oőuűOŐUŰ" },
+        { 0x2D9, "zżZŻeėIİ" },
+    };
+    letter = letter == 0x131 ? 'i' : letter; /* TeX takes the dot away first */
+    for (size_t i = 0; i < sizeof(accents) / sizeof(accents[0]); i++) {
+        struct slice rest = slice_from_str(accents[i].pairs);
+        while (accents[i].accent == accent && rest.len > 0) {
+            uint32_t plain = letter__take(&rest);
+            uint32_t joined = letter__take(&rest);
+            if (plain == letter) {
+                return joined;
+            }
+        }
+    }
+    return 0;
+}
+
 static void append_letters(struct buf *out, const struct pdf_glyph *g, size_t len)
 {
     static const char *const ligatures[] = { "ff", "fi", "fl", "ffi", "ffl", "st", "st" };
@@ -152,7 +188,7 @@ static void append_letters(struct buf *out, const struct pdf_glyph *g, size_t le
         char bytes[LETTER_BYTES_MAX];
         uint32_t c = g[i].unicode;
         const bool is_overlaid = i + 1 < len && g[i + 1].x0 < (g[i].x0 + g[i].x1) / 2;
-        const uint32_t accented = is_overlaid ? pdf_accent__join(c, g[i + 1].unicode) : 0;
+        const uint32_t accented = is_overlaid ? join_accent(c, g[i + 1].unicode) : 0;
         if (accented != 0) {
             c = accented;
             i++;

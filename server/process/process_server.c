@@ -2,6 +2,7 @@
 #include "base/rand.h"
 #include "limit/limit.h"
 #include "server/background/health.h"
+#include "server/backup/backups.h"
 #include "server/backup/backups_status.h"
 #include "server/engine.h"
 #include "server/front/grpc/grpc.h"
@@ -13,7 +14,6 @@
 #include "server/limits/lease_client.h"
 #include "server/limits/quota_client.h"
 #include "server/module.h"
-#include "server/process/backups_setup.h"
 #include "server/process/descriptors.h"
 #include "server/process/exposure.h"
 #include "server/process/oidc_setup.h"
@@ -26,7 +26,10 @@
 #include "wire/port_sharing.h"
 #include "wire/streams.h"
 
+#include <errno.h>
+#include <limits.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <unistd.h>
 
 /* The listener bounds the messages. One flow may take half of a queue, which is enough for all
@@ -246,14 +249,47 @@ static enum shoal_err open_lease_client(struct process *p, struct errbuf *why)
     return quota_client_new(p->limiter, directory, p->clock, &p->quota_client, why);
 }
 
+/* Opens the backups of a process, and with them its sleeping collections, as its options say.
+ * Does nothing in a process without a gateway. Fails as backups_new does. */
+static enum shoal_err open_backups(struct process *p, struct errbuf *why)
+{
+    const struct options *o = p->options;
+    char url[PATH_MAX + 20];
+    char data[PATH_MAX];
+    if (engine_snapshots(p->engine) == NULL) {
+        return SHOAL_OK;
+    }
+    if (o->backup_to == NULL && realpath(o->data, data) == NULL) {
+        return err_errno(why, errno, "%s", o->data);
+    }
+    (void)snprintf(url, sizeof(url), "file://%s/backups", o->backup_to == NULL ? data : "");
+    const struct backups_config config = {
+        .url = o->backup_to == NULL ? url : o->backup_to,
+        .zone = o->backup_to == NULL ? p->transport->zone : o->backup_zone,
+        .name = p->name,
+        .every_ms = o->backup_every_ms,
+        .keep = (uint32_t)o->backup_keep,
+        .takes_sleepers = o->backup_to != NULL,
+        .sleep_after_ms = o->sleep_after_ms,
+        .snapshots = engine_snapshots(p->engine),
+        .gateway = engine_gateway(p->engine),
+        .directory = engine_directory(p->engine),
+        .disk = disk_real(),
+        .clock = p->clock,
+        .rand = rand_system(),
+        .metrics = p->metrics,
+    };
+    const enum shoal_err rc = backups_new(&config, &p->backups, why);
+    return rc == SHOAL_OK ? rc : err_prefix(why, rc, "--backup-to");
+}
+
 enum shoal_err process__open_server(struct process *p, const char *program, struct errbuf *why)
 {
     TRY(oidc_setup(p->options, p->clock, p->metrics, &p->oidc, why));
     TRY(open_foundations(p, why));
     TRY(open_engine(p, why));
     TRY(open_lease_client(p, why));
-    TRY(backups_setup(p->options, p->name, p->transport->zone, p->engine, p->clock, p->metrics,
-                      &p->backups, why));
+    TRY(open_backups(p, why));
     TRY(open_rest(p, why));
     TRY(MODULE_HOOK(start, p, why));
     TRY(p->service == NULL ? SHOAL_OK : health_start(p->service, why));
