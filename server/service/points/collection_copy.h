@@ -13,7 +13,7 @@
 #define COLLECTION_COPY_NO_SOURCE "init_from: names no collection, so nothing is copied"
 
 /* Creates the call's collection and returns when it is filled; after a failure it is deleted again.
- * The settings are completed as server/collection/copy_settings.h says. SHOAL_EINVAL: they do not
+ * The settings are completed as collection_copy.c describes. SHOAL_EINVAL: they do not
  * suit the source. SHOAL_ECONFLICT: its documents are being written or embedded, or either
  * collection is gone. Other errors are those of gateway_propose_collection, gateway_add_key, reads
  * and writes. */
