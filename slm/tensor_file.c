@@ -1,10 +1,14 @@
 #include "slm/tensor_file.h"
 
+#include "base/mem.h"
+
 #include <assert.h>
 #include <errno.h>
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/stat.h>
+
+#define ROWS_AT_ONCE 64
 
 static bool has_all_bytes(const struct gguf_context *head, size_t file_bytes)
 {
@@ -130,4 +134,91 @@ void file_tensor__row(const struct file_tensor *t, size_t row, float *out)
     } else {
         ggml_get_type_traits(t->type)->to_float(from, out, (int64_t)t->cols);
     }
+}
+
+/* --- writing ---------------------------------------------------------------------------------- */
+
+/* ggml wants each as a tensor of its own, of which only the shape counts. */
+static enum shoal_err list_tensors(const struct tensor_plan *p)
+{
+    struct ggml_context *shapes = ggml_init((struct ggml_init_params){
+        .mem_size = (p->len + 1) * ggml_tensor_overhead(), .no_alloc = true });
+    if (shapes == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    for (size_t i = 0; i < p->len; i++) {
+        const struct planned_tensor *t = &p->tensors[i];
+        if (t->name[0] != '\0') {
+            struct ggml_tensor *shape = ggml_new_tensor(shapes, t->type, GGML_MAX_DIMS,
+                                                        t->from.shape);
+            gguf_add_tensor(p->head, ggml_set_name(shape, t->name));
+        }
+    }
+    ggml_free(shapes);
+    return SHOAL_OK;
+}
+
+static enum shoal_err write_bytes(const void *data, size_t len, FILE *file, struct errbuf *why)
+{
+    return fwrite(data, 1, len, file) == len ? SHOAL_OK
+                                             : err_errno(why, errno, "writing the model");
+}
+
+static enum shoal_err write_rows(const struct planned_tensor *t, FILE *file, struct errbuf *why)
+{
+    const size_t cols = t->from.cols;
+    SCOPED(mem_free) float *rows = mem_array(cols, ROWS_AT_ONCE * sizeof(*rows));
+    SCOPED(mem_free) char *packed = mem_array(ggml_row_size(t->type, (int64_t)cols), ROWS_AT_ONCE);
+    TRY_ALLOC(rows);
+    TRY_ALLOC(packed);
+    for (size_t at = 0; at < t->from.rows; at += ROWS_AT_ONCE) {
+        const size_t len = t->from.rows - at < ROWS_AT_ONCE ? t->from.rows - at : ROWS_AT_ONCE;
+        for (size_t i = 0; i < len; i++) {
+            if (t->from.data != NULL) {
+                file_tensor__row(&t->from, at + i, rows + i * cols);
+            }
+            if (t->change != NULL) {
+                t->change(t->arg, at + i, rows + i * cols);
+            }
+        }
+        const size_t bytes = ggml_quantize_chunk(t->type, rows, packed, 0, (int64_t)len,
+                                                 (int64_t)cols, t->importance);
+        TRY(write_bytes(packed, bytes, file, why));
+    }
+    return SHOAL_OK;
+}
+
+/* Each tensor begins at a multiple of the alignment. */
+static enum shoal_err write_tensor(const struct planned_tensor *t, FILE *file, struct errbuf *why)
+{
+    static const char zeros[GGUF_DEFAULT_ALIGNMENT];
+    const size_t bytes = t->from.rows * ggml_row_size(t->type, (int64_t)t->from.cols);
+    TRY(t->type == t->from.type && t->change == NULL ? write_bytes(t->from.data, bytes, file, why)
+                                                     : write_rows(t, file, why));
+    return write_bytes(zeros, GGML_PAD(bytes, sizeof(zeros)) - bytes, file, why);
+}
+
+enum shoal_err tensor_plan__write(const struct tensor_plan *p, const char *path, struct errbuf *why)
+{
+    enum shoal_err rc = list_tensors(p);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    FILE *file = fopen(path, "wbe");
+    if (file == NULL) {
+        return err_errno(why, errno, "%s", path);
+    }
+    if (!gguf_write_to_file_ptr(p->head, file, true)) {
+        rc = err_set(why, SHOAL_EIO, "%s cannot be written", path);
+    }
+    for (size_t i = 0; rc == SHOAL_OK && i < p->len; i++) {
+        if (p->step != NULL && p->progress != NULL) {
+            p->progress(p->arg, p->step, i, p->len);
+        }
+        rc = p->tensors[i].name[0] == '\0' ? SHOAL_OK : write_tensor(&p->tensors[i], file, why);
+    }
+    if (fclose(file) != 0 && rc == SHOAL_OK) {
+        rc = err_errno(why, errno, "%s", path);
+    }
+    return rc;
 }

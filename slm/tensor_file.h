@@ -1,5 +1,5 @@
 /* Tensor file: a GGUF file that is mapped, so that its keys and the rows of its tensors can be read
- * without libllama. Private to the room.
+ * without libllama; and the writing of such a file. Private to the room.
  *
  * Threads: any; it is immutable after tensor_file__open. */
 #ifndef SHOAL_SLM_TENSOR_FILE_H
@@ -56,5 +56,29 @@ uint32_t tensor_file__number(const struct tensor_file *f, const char *name);
 bool file_tensor__has_floats(const struct file_tensor *t);
 /* Writes a row as t->cols floats. */
 void file_tensor__row(const struct file_tensor *t, size_t row, float *out);
+
+struct planned_tensor {
+    char name[GGML_MAX_NAME]; /* empty: the tensor is left out */
+    struct file_tensor from;  /* If it has no data, `change` fills the rows. */
+    enum ggml_type type;
+    const float *importance; /* of each column, for the quantizer; may be NULL */
+    /* Changes a row before it is quantized. It may be NULL. */
+    void (*change)(void *arg, size_t row, float *values);
+    void *arg;
+};
+
+/* The plan of a new file. It is written a few rows at a time. */
+struct tensor_plan {
+    struct gguf_context *head; /* has the keys, and gets the list of the tensors */
+    const struct planned_tensor *tensors;
+    size_t len;
+    const char *step; /* If this and `progress` are set, each tensor is reported. */
+    void (*progress)(void *arg, const char *step, size_t done, size_t total);
+    void *arg;
+};
+
+/* SHOAL_ENOMEM, SHOAL_EIO and the errors of err_errno(). */
+SHOAL_MUST_CHECK enum shoal_err tensor_plan__write(const struct tensor_plan *p, const char *path,
+                                                   struct errbuf *why);
 
 #endif

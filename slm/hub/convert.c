@@ -15,16 +15,15 @@
 #include "slm/hub/vocabulary.h"
 #include "slm/model.h"
 #include "slm/model_keys.h"
+#include "slm/tensor_file.h"
 
 #include <assert.h>
-#include <errno.h>
 #include <ggml.h>
 #include <gguf.h>
 #include <stdio.h>
 #include <string.h>
 
 #define NAME_MAX_BYTES 128
-#define ROWS_AT_ONCE 64
 #define TEMPLATE_BYTES_MAX (1u << 20)
 
 /* A language model of so many parameters gets four bits a weight, a smaller one eight. At four bits
@@ -77,6 +76,7 @@ struct planned {
     uint64_t first; /* row that is taken */
     uint64_t rows;  /* so many from there; or all, and all again with `second` added */
     const float *second;
+    int64_t shape[GGML_MAX_DIMS];
 };
 
 struct conversion {
@@ -473,26 +473,6 @@ static enum shoal_err put_keys(struct conversion *c, const char *dir, const char
     return rc == SHOAL_OK ? trial_of_template(c->head, c->why) : rc;
 }
 
-/* The list of tensors. libllama wants each as a tensor of its own, of which only the shape counts.
- */
-static enum shoal_err put_plan(struct conversion *c)
-{
-    struct ggml_context *shapes = ggml_init((struct ggml_init_params){
-        .mem_size = c->plan_len * ggml_tensor_overhead(), .no_alloc = true });
-    if (shapes == NULL) {
-        return SHOAL_ENOMEM;
-    }
-    for (size_t i = 0; i < c->plan_len; i++) {
-        const struct planned *p = &c->plan[i];
-        const int64_t size[2] = { (int64_t)p->from->cols, (int64_t)p->rows };
-        struct ggml_tensor *t = ggml_new_tensor(shapes, p->type, p->from->dims == 2 ? 2 : 1, size);
-        ggml_set_name(t, p->name);
-        gguf_add_tensor(c->head, t);
-    }
-    ggml_free(shapes);
-    return SHOAL_OK;
-}
-
 /* --- the tensors ------------------------------------------------------------------------------ */
 
 /* Where a row comes from. Publishers keep the two halves of a head's rotations apart, libllama has
@@ -507,77 +487,32 @@ static uint64_t source_row(const struct planned *p, uint64_t row)
     return row - within + within % 2 * (size / 2) + within / 2;
 }
 
-static void read_row(const struct planned *p, uint64_t row, float *out)
+static void read_row(void *arg, size_t row, float *out)
 {
+    const struct planned *p = arg;
     safetensor_row(p->from, source_row(p, row), out);
     for (uint64_t i = 0; row >= p->from->rows && i < p->from->cols; i++) {
         out[i] += p->second[i];
     }
 }
 
-static enum shoal_err write_tensor(const struct planned *p, FILE *file, struct errbuf *why)
-{
-    const size_t cols = p->from->cols;
-    const size_t row_bytes = ggml_row_size(p->type, (int64_t)cols);
-    float *rows = mem_array(cols, ROWS_AT_ONCE * sizeof(*rows));
-    char *packed = mem_array(row_bytes, ROWS_AT_ONCE);
-    enum shoal_err rc = rows == NULL || packed == NULL ? SHOAL_ENOMEM : SHOAL_OK;
-    for (uint64_t at = 0; rc == SHOAL_OK && at < p->rows; at += ROWS_AT_ONCE) {
-        const size_t len = p->rows - at < ROWS_AT_ONCE ? (size_t)(p->rows - at) : ROWS_AT_ONCE;
-        for (size_t i = 0; i < len; i++) {
-            read_row(p, at + i, rows + i * cols);
-        }
-        const size_t bytes = ggml_quantize_chunk(p->type, rows, packed, 0, (int64_t)len,
-                                                 (int64_t)cols, NULL);
-        assert(bytes == len * row_bytes);
-        if (fwrite(packed, 1, bytes, file) != bytes) {
-            rc = err_errno(why, errno, "writing the model");
-        }
-    }
-    mem_free(rows);
-    mem_free(packed);
-    return rc;
-}
-
-/* Each tensor begins at a multiple of the alignment. */
-static enum shoal_err pad(FILE *file, size_t alignment, struct errbuf *why)
-{
-    const long at = ftell(file);
-    for (size_t i = at < 0 ? 0 : (size_t)at; i % alignment != 0; i++) {
-        if (fputc(0, file) == EOF) {
-            return err_errno(why, errno, "writing the model");
-        }
-    }
-    return SHOAL_OK;
-}
-
 static enum shoal_err write_file(struct conversion *c, const char *to)
 {
-    FILE *file = fopen(to, "wbe");
-    if (file == NULL) {
-        return err_errno(c->why, errno, "%s", to);
-    }
-    const size_t alignment = gguf_get_alignment(c->head);
-    enum shoal_err rc = SHOAL_OK;
-    if (!gguf_write_to_file_ptr(c->head, file, true)) {
-        rc = err_set(c->why, SHOAL_EIO, "%s cannot be written", to);
-        goto done;
-    }
+    SCOPED(mem_free) struct planned_tensor *tensors = mem_array(c->plan_len, sizeof(*tensors));
+    TRY_ALLOC(tensors);
     for (size_t i = 0; i < c->plan_len; i++) {
-        rc = write_tensor(&c->plan[i], file, c->why);
-        if (rc != SHOAL_OK) {
-            goto done;
-        }
-        rc = pad(file, alignment, c->why);
-        if (rc != SHOAL_OK) {
-            goto done;
-        }
+        struct planned *p = &c->plan[i];
+        const int64_t shape[] = { (int64_t)p->from->cols, (int64_t)p->rows, 1, 1 };
+        memcpy(p->shape, shape, sizeof(p->shape));
+        const struct file_tensor from = { .shape = p->shape,
+                                          .cols = p->from->cols,
+                                          .rows = p->rows };
+        tensors[i] =
+            (struct planned_tensor){ .from = from, .type = p->type, .change = read_row, .arg = p };
+        memcpy(tensors[i].name, p->name, sizeof(p->name));
     }
-done:
-    if (fclose(file) != 0 && rc == SHOAL_OK) {
-        rc = err_errno(c->why, errno, "%s", to);
-    }
-    return rc;
+    return tensor_plan__write(&(struct tensor_plan){ c->head, tensors, .len = c->plan_len }, to,
+                              c->why);
 }
 
 /* --- all -------------------------------------------------------------------------------------- */
@@ -643,10 +578,6 @@ enum shoal_err convert_model(const char *dir, const char *name, const char *to, 
             gguf_set_val_str(c.head, MODEL_KEY_READER_REFUSES, "yes");
         }
     }
-    if (rc != SHOAL_OK) {
-        goto done;
-    }
-    rc = put_plan(&c);
     if (rc != SHOAL_OK) {
         goto done;
     }

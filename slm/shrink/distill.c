@@ -235,7 +235,7 @@ static enum shoal_err write_table(const struct distillation *d, const char *path
     enum shoal_err rc = rewrite__init(&plan, config, d->run->source);
     if (rc == SHOAL_OK) {
         plan.len = 1;
-        plan.tensors[0] = (struct rewrite_tensor){
+        plan.tensors[0] = (struct planned_tensor){
             .name = MODEL_TENSOR_STATIC,
             .from = { .type = GGML_TYPE_F32,
                       .shape = shape,

@@ -70,7 +70,7 @@ struct lora_shapes {
 /* Makes room for the pair of tensor i, which the caller fills. */
 static enum shoal_err begin_pair(struct lora *l, size_t i, struct lora_shapes s)
 {
-    struct rewrite_tensor *t = &l->plan->tensors[i];
+    struct planned_tensor *t = &l->plan->tensors[i];
     struct lora_pair *p = &l->pairs[i];
     if (s.a_cols != t->from.cols || s.b_rows != t->from.rows || s.a_rows != s.b_cols ||
         s.a_rows == 0 || s.a_rows > RANK_MAX || !file_tensor__has_floats(&t->from)) {

@@ -4,12 +4,10 @@
 #include "slm/embedder_prefixes.h"
 #include "slm/model_keys.h"
 
-#include <errno.h>
 #include <fnmatch.h>
 #include <stdlib.h>
 #include <string.h>
 
-#define ROWS_AT_ONCE 64
 #define LAYER_PREFIX "blk."
 
 /* The prefixes of many embedders follow from their names, which the new one need not keep. */
@@ -30,7 +28,7 @@ enum shoal_err rewrite__init(struct rewrite *r, const struct shrink_config *conf
         return SHOAL_ENOMEM;
     }
     for (; r->len < tensor_file__len(source); r->len++) {
-        struct rewrite_tensor *t = &r->tensors[r->len];
+        struct planned_tensor *t = &r->tensors[r->len];
         t->from = tensor_file__at(source, r->len);
         t->type = t->from.type;
         (void)snprintf(t->name, sizeof(t->name), "%s", t->from.name);
@@ -100,7 +98,7 @@ size_t rewrite__quantize(struct rewrite *r, uint32_t bits)
                              : "token_embd.weight";
     size_t changed = 0;
     for (size_t i = 0; i < r->len; i++) {
-        struct rewrite_tensor *t = &r->tensors[i];
+        struct planned_tensor *t = &r->tensors[i];
         const int64_t cols = (int64_t)t->from.cols;
         /* Nothing evens out the errors of the matrix that makes the logits. */
         const bool is_output = generates && strcmp(t->name, output) == 0;
@@ -125,7 +123,7 @@ void rewrite__remove_layers(struct rewrite *r, const bool removed[SHRINK_LAYERS_
     }
     gguf_set_val_u32(r->head, tensor_file__own_key(r->source, "block_count", key), kept);
     for (size_t i = 0; i < r->len; i++) {
-        struct rewrite_tensor *t = &r->tensors[i];
+        struct planned_tensor *t = &r->tensors[i];
         char *rest = NULL;
         const size_t layer = is_like(t->name, LAYER_PREFIX "[0-9]*")
                                  ? strtoul(t->from.name + strlen(LAYER_PREFIX), &rest, 10)
@@ -138,84 +136,10 @@ void rewrite__remove_layers(struct rewrite *r, const bool removed[SHRINK_LAYERS_
     }
 }
 
-/* --- writing ---------------------------------------------------------------------------------- */
-
-static enum shoal_err list_tensors(struct rewrite *r)
-{
-    struct ggml_context *shapes = ggml_init((struct ggml_init_params){
-        .mem_size = (r->len + 1) * ggml_tensor_overhead(), .no_alloc = true });
-    if (shapes == NULL) {
-        return SHOAL_ENOMEM;
-    }
-    for (size_t i = 0; i < r->len; i++) {
-        const struct rewrite_tensor *t = &r->tensors[i];
-        if (t->name[0] != '\0') {
-            struct ggml_tensor *shape = ggml_new_tensor(shapes, t->type, GGML_MAX_DIMS,
-                                                        t->from.shape);
-            gguf_add_tensor(r->head, ggml_set_name(shape, t->name));
-        }
-    }
-    ggml_free(shapes);
-    return SHOAL_OK;
-}
-
-static enum shoal_err write_bytes(const void *data, size_t len, FILE *file, struct errbuf *why)
-{
-    return fwrite(data, 1, len, file) == len ? SHOAL_OK
-                                             : err_errno(why, errno, "writing the model");
-}
-
-static enum shoal_err write_rows(const struct rewrite_tensor *t, FILE *file, struct errbuf *why)
-{
-    const size_t cols = t->from.cols;
-    SCOPED(mem_free) float *rows = mem_array(cols, ROWS_AT_ONCE * sizeof(*rows));
-    SCOPED(mem_free) char *packed = mem_array(ggml_row_size(t->type, (int64_t)cols), ROWS_AT_ONCE);
-    TRY_ALLOC(rows);
-    TRY_ALLOC(packed);
-    for (size_t at = 0; at < t->from.rows; at += ROWS_AT_ONCE) {
-        const size_t len = t->from.rows - at < ROWS_AT_ONCE ? t->from.rows - at : ROWS_AT_ONCE;
-        for (size_t i = 0; i < len; i++) {
-            file_tensor__row(&t->from, at + i, rows + i * cols);
-            if (t->change != NULL) {
-                t->change(t->arg, at + i, rows + i * cols);
-            }
-        }
-        const size_t bytes = ggml_quantize_chunk(t->type, rows, packed, 0, (int64_t)len,
-                                                 (int64_t)cols, t->importance);
-        TRY(write_bytes(packed, bytes, file, why));
-    }
-    return SHOAL_OK;
-}
-
-static enum shoal_err write_tensor(const struct rewrite_tensor *t, FILE *file, struct errbuf *why)
-{
-    static const char zeros[GGUF_DEFAULT_ALIGNMENT];
-    const size_t bytes = t->from.rows * ggml_row_size(t->type, (int64_t)t->from.cols);
-    TRY(t->type == t->from.type && t->change == NULL ? write_bytes(t->from.data, bytes, file, why)
-                                                     : write_rows(t, file, why));
-    return write_bytes(zeros, GGML_PAD(bytes, sizeof(zeros)) - bytes, file, why);
-}
-
 enum shoal_err rewrite__write(struct rewrite *r, const char *path, const char *step,
                               struct errbuf *why)
 {
-    enum shoal_err rc = list_tensors(r);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    FILE *file = fopen(path, "wbe");
-    if (file == NULL) {
-        return err_errno(why, errno, "%s", path);
-    }
-    if (!gguf_write_to_file_ptr(r->head, file, true)) {
-        rc = err_set(why, SHOAL_EIO, "%s cannot be written", path);
-    }
-    for (size_t i = 0; rc == SHOAL_OK && i < r->len; i++) {
-        shrink__progress(r->config, step, i, r->len);
-        rc = r->tensors[i].name[0] == '\0' ? SHOAL_OK : write_tensor(&r->tensors[i], file, why);
-    }
-    if (fclose(file) != 0 && rc == SHOAL_OK) {
-        rc = err_errno(why, errno, "%s", path);
-    }
-    return rc;
+    const struct tensor_plan plan = { r->head, r->tensors,          r->len,
+                                      step,    r->config->progress, r->config->arg };
+    return tensor_plan__write(&plan, path, why);
 }

@@ -9,21 +9,11 @@
 #include "slm/shrink/shrink.h"
 #include "slm/tensor_file.h"
 
-struct rewrite_tensor {
-    char name[GGML_MAX_NAME]; /* empty: the tensor is left out */
-    struct file_tensor from;
-    enum ggml_type type;
-    const float *importance; /* of each column, for the quantizer; may be NULL */
-    /* Changes a row before it is quantized. It may be NULL. */
-    void (*change)(void *arg, size_t row, float *values);
-    void *arg;
-};
-
 struct rewrite {
     const struct shrink_config *config;
     const struct tensor_file *source;
     struct gguf_context *head;      /* the new file's keys */
-    struct rewrite_tensor *tensors; /* in the order of the source's */
+    struct planned_tensor *tensors; /* in the order of the source's */
     size_t len;
 };
 
