@@ -48,15 +48,6 @@ void embedder_prefixes_default(const char *name, struct embedder_prefixes *prefi
     }
 }
 
-static void copy_string(const struct gguf_context *head, const char *key,
-                        char out[EMBEDDER_PREFIX_MAX + 1])
-{
-    const int64_t id = gguf_find_key(head, key);
-    if (id >= 0 && gguf_get_kv_type(head, id) == GGUF_TYPE_STRING) {
-        (void)snprintf(out, EMBEDDER_PREFIX_MAX + 1, "%s", gguf_get_val_str(head, id));
-    }
-}
-
 void embedder_prefixes_read(const char *path, const char *name, struct embedder_prefixes *out)
 {
     *out = (struct embedder_prefixes){ .query = "" };
@@ -66,8 +57,10 @@ void embedder_prefixes_read(const char *path, const char *name, struct embedder_
         return;
     }
     if (head != NULL) {
-        copy_string(head, MODEL_KEY_QUERY_PREFIX, out->query);
-        copy_string(head, MODEL_KEY_PASSAGE_PREFIX, out->passage);
+        (void)snprintf(out->query, sizeof(out->query), "%s",
+                       gguf_head__string(head, MODEL_KEY_QUERY_PREFIX));
+        (void)snprintf(out->passage, sizeof(out->passage), "%s",
+                       gguf_head__string(head, MODEL_KEY_PASSAGE_PREFIX));
         gguf_free(head);
     }
     embedder_prefixes_default(name, out);

@@ -18,19 +18,13 @@
 #define COMPUTE_BYTES (UINT64_C(16) << 20)
 
 /* A whole number under "ARCH.name"; 0 when there is none. */
-static uint64_t number(const struct gguf_context *head, const char *arch, const char *name)
+static uint64_t number(const struct gguf_context *head, const char *name)
 {
-    char key[96];
-    snprintf(key, sizeof(key), "%s.%s", arch, name);
-    const int64_t id = gguf_find_key(head, key);
-    if (id < 0) {
-        return 0;
-    }
-    switch (gguf_get_kv_type(head, id)) {
-    case GGUF_TYPE_UINT32: return gguf_get_val_u32(head, id);
-    case GGUF_TYPE_UINT64: return gguf_get_val_u64(head, id);
-    default: return 0;
-    }
+    const int64_t narrow = gguf_head__own_key(head, name, GGUF_TYPE_UINT32);
+    const int64_t wide = gguf_head__own_key(head, name, GGUF_TYPE_UINT64);
+    return narrow >= 0 ? gguf_get_val_u32(head, narrow)
+           : wide >= 0 ? gguf_get_val_u64(head, wide)
+                       : 0;
 }
 
 static uint64_t count_parameters(const struct gguf_context *head)
@@ -44,22 +38,22 @@ static uint64_t count_parameters(const struct gguf_context *head)
 }
 
 /* An encoder reads fewer tokens here than its file may allow. */
-static uint32_t context_max(const struct gguf_context *head, const char *arch)
+static uint32_t context_max(const struct gguf_context *head)
 {
     if (gguf_find_key(head, MODEL_KEY_READER_HEAD) >= 0) {
         return READER_WINDOW_TOKENS;
     }
-    const uint64_t pooling = number(head, arch, "pooling_type");
+    const uint64_t pooling = number(head, "pooling_type");
     if (pooling == LLAMA_POOLING_TYPE_NONE || gguf_find_tensor(head, MODEL_TENSOR_STATIC) >= 0) {
         return UINT32_MAX;
     }
     return pooling == LLAMA_POOLING_TYPE_RANK ? PAIR_SCORER_TOKENS_MAX : MODEL_EMBEDDER_TOKENS_MAX;
 }
 
-static uint32_t context_of(const struct gguf_context *head, const char *arch)
+static uint32_t context_of(const struct gguf_context *head)
 {
-    const uint32_t trained = (uint32_t)number(head, arch, "context_length");
-    const uint32_t max = context_max(head, arch);
+    const uint32_t trained = (uint32_t)number(head, "context_length");
+    const uint32_t max = context_max(head);
     return trained < max ? trained : max;
 }
 
@@ -70,30 +64,27 @@ enum shoal_err model_peek(const char *path, struct model_info *out, struct errbu
     if (head == NULL) {
         return err_set(why, SHOAL_EINVAL, "%s is no whole GGUF file", path);
     }
-    const int64_t arch = gguf_find_key(head, "general.architecture");
-    if (arch >= 0 && gguf_get_kv_type(head, arch) == GGUF_TYPE_STRING) {
-        snprintf(out->arch, sizeof(out->arch), "%s", gguf_get_val_str(head, arch));
-    }
-    out->dim = (uint32_t)number(head, out->arch, "embedding_length_out");
+    snprintf(out->arch, sizeof(out->arch), "%s", gguf_head__string(head, "general.architecture"));
+    out->dim = (uint32_t)number(head, "embedding_length_out");
     if (out->dim == 0) {
-        out->dim = (uint32_t)number(head, out->arch, "embedding_length");
+        out->dim = (uint32_t)number(head, "embedding_length");
     }
-    out->context_tokens = context_of(head, out->arch);
+    out->context_tokens = context_of(head);
     out->parameters = count_parameters(head);
     gguf_free(head);
     return SHOAL_OK;
 }
 
 /* Each layer keeps a key and a value of half floats for each of its heads of keys. */
-static uint64_t token_bytes(const struct gguf_context *head, const char *arch)
+static uint64_t token_bytes(const struct gguf_context *head)
 {
-    const uint64_t heads = number(head, arch, "attention.head_count");
-    const uint64_t key_heads = number(head, arch, "attention.head_count_kv");
-    uint64_t key_len = number(head, arch, "attention.key_length");
+    const uint64_t heads = number(head, "attention.head_count");
+    const uint64_t key_heads = number(head, "attention.head_count_kv");
+    uint64_t key_len = number(head, "attention.key_length");
     if (key_len == 0 && heads > 0) {
-        key_len = number(head, arch, "embedding_length") / heads;
+        key_len = number(head, "embedding_length") / heads;
     }
-    return number(head, arch, "block_count") * (key_heads > 0 ? key_heads : heads) * key_len * 2 *
+    return number(head, "block_count") * (key_heads > 0 ? key_heads : heads) * key_len * 2 *
            sizeof(uint16_t);
 }
 
@@ -109,16 +100,13 @@ struct model_memory model_memory_of(const char *path)
     for (int64_t i = 0; i < gguf_get_n_tensors(head); i++) {
         memory.bytes += gguf_get_tensor_size(head, i);
     }
-    const int64_t arch = gguf_find_key(head, "general.architecture");
-    if (arch >= 0 && gguf_get_kv_type(head, arch) == GGUF_TYPE_STRING) {
-        const char *name = gguf_get_val_str(head, arch);
-        memory.token_bytes = token_bytes(head, name);
-        memory.context_tokens = context_of(head, name);
-        /* An encoder's table of tokens stays in the mapped file, and few of its rows are read. */
-        const int64_t table = gguf_find_tensor(head, "token_embd.weight");
-        if (table >= 0 && strstr(name, "bert") != NULL) {
-            memory.bytes -= gguf_get_tensor_size(head, table) / 2;
-        }
+    const char *name = gguf_head__string(head, "general.architecture");
+    memory.token_bytes = token_bytes(head);
+    memory.context_tokens = context_of(head);
+    /* An encoder's table of tokens stays in the mapped file, and few of its rows are read. */
+    const int64_t table = gguf_find_tensor(head, "token_embd.weight");
+    if (table >= 0 && strstr(name, "bert") != NULL) {
+        memory.bytes -= gguf_get_tensor_size(head, table) / 2;
     }
     gguf_free(head);
     return memory;

@@ -95,29 +95,10 @@ bool tensor_file__find(const struct tensor_file *f, const char *name, struct fil
     return id >= 0;
 }
 
-const char *tensor_file__string(const struct tensor_file *f, const char *key)
-{
-    const int64_t id = gguf_find_key(f->head, key);
-    return id >= 0 && gguf_get_kv_type(f->head, id) == GGUF_TYPE_STRING
-               ? gguf_get_val_str(f->head, id)
-               : "";
-}
-
-const char *tensor_file__own_key(const struct tensor_file *f, const char *name,
-                                 char out[TENSOR_FILE_KEY_MAX])
-{
-    (void)snprintf(out, TENSOR_FILE_KEY_MAX, "%.64s.%s",
-                   tensor_file__string(f, "general.architecture"), name);
-    return out;
-}
-
 uint32_t tensor_file__number(const struct tensor_file *f, const char *name)
 {
-    char key[TENSOR_FILE_KEY_MAX];
-    const int64_t id = gguf_find_key(f->head, tensor_file__own_key(f, name, key));
-    return id >= 0 && gguf_get_kv_type(f->head, id) == GGUF_TYPE_UINT32
-               ? gguf_get_val_u32(f->head, id)
-               : 0;
+    const int64_t id = gguf_head__own_key(f->head, name, GGUF_TYPE_UINT32);
+    return id < 0 ? 0 : gguf_get_val_u32(f->head, id);
 }
 
 bool file_tensor__has_floats(const struct file_tensor *t)

@@ -6,8 +6,8 @@
 #define SHOAL_SLM_TENSOR_FILE_H
 
 #include "base/err.h"
+#include "slm/gguf_head.h"
 
-#include <gguf.h>
 #include <stdbool.h>
 #include <stdio.h>
 
@@ -43,12 +43,6 @@ struct file_tensor tensor_file__at(const struct tensor_file *f, size_t i);
 /* Returns false if the file has no tensor of this name. */
 bool tensor_file__find(const struct tensor_file *f, const char *name, struct file_tensor *out);
 
-/* Returns "" if the key is missing or has another type. */
-const char *tensor_file__string(const struct tensor_file *f, const char *key);
-/* Prints "ARCHITECTURE.name". */
-#define TENSOR_FILE_KEY_MAX 128
-const char *tensor_file__own_key(const struct tensor_file *f, const char *name,
-                                 char out[TENSOR_FILE_KEY_MAX]);
 /* Returns the number under "ARCHITECTURE.name", or 0 if there is none. */
 uint32_t tensor_file__number(const struct tensor_file *f, const char *name);
 

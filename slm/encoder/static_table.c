@@ -10,10 +10,10 @@ static bool is_fit(const struct static_table *t, bool validates)
 {
     const struct gguf_context *head = t->file.head;
     const struct file_tensor *v = &t->vectors;
-    const int64_t tokens = gguf_find_key(head, "tokenizer.ggml.tokens");
+    const int64_t tokens = gguf_head__key(head, "tokenizer.ggml.tokens", GGUF_TYPE_ARRAY);
     return tensor_file__len(&t->file) == 1 && file_tensor__has_floats(v) && v->cols > 0 &&
            v->cols <= STATIC_TABLE_DIM_MAX && tokens >= 0 &&
-           gguf_get_kv_type(head, tokens) == GGUF_TYPE_ARRAY &&
+
            gguf_get_arr_n(head, tokens) == v->rows &&
            (!validates || ggml_validate_row_data(v->type, v->data, v->bytes));
 }

@@ -1,6 +1,7 @@
 #include "slm/hub/gguf_parts.h"
 
 #include "base/mem.h"
+#include "slm/gguf_head.h"
 #include "slm/model.h"
 
 #include <errno.h>
@@ -51,9 +52,8 @@ struct gguf_part {
 
 static unsigned split_number(const struct gguf_context *head, const char *key, unsigned fallback)
 {
-    const int64_t id = gguf_find_key(head, key);
-    return id >= 0 && gguf_get_kv_type(head, id) == GGUF_TYPE_UINT16 ? gguf_get_val_u16(head, id)
-                                                                     : fallback;
+    const int64_t id = gguf_head__key(head, key, GGUF_TYPE_UINT16);
+    return id < 0 ? fallback : gguf_get_val_u16(head, id);
 }
 
 /* The caller closes the part, after a failure too. */

@@ -23,29 +23,14 @@
 
 /* --- heads ------------------------------------------------------------------------------------ */
 
-static const char *string_of(const struct gguf_context *head, const char *key)
-{
-    const int64_t id = gguf_find_key(head, key);
-    return id >= 0 && gguf_get_kv_type(head, id) == GGUF_TYPE_STRING ? gguf_get_val_str(head, id)
-                                                                     : "";
-}
-
-/* Returns the id of "ARCH.name", or -1 if that key is missing or has another type. */
-static int64_t find_own_key(const struct gguf_context *head, const char *name, enum gguf_type type)
-{
-    char key[128];
-    (void)snprintf(key, sizeof(key), "%.64s.%s", string_of(head, "general.architecture"), name);
-    return gguf_head__key(head, key, type);
-}
-
 /* A file does not say what it is for, but how it pools its tokens tells. Many rerankers name no
  * pooling, and have only their classifier to show. */
 static enum shoal_err find_kind(const struct gguf_context *head, enum model_kind *kind,
                                 struct errbuf *why)
 {
-    const char *type = string_of(head, "general.type");
-    const int64_t pools = find_own_key(head, "pooling_type", GGUF_TYPE_UINT32);
-    const int64_t causal = find_own_key(head, "attention.causal", GGUF_TYPE_BOOL);
+    const char *type = gguf_head__string(head, "general.type");
+    const int64_t pools = gguf_head__own_key(head, "pooling_type", GGUF_TYPE_UINT32);
+    const int64_t causal = gguf_head__own_key(head, "attention.causal", GGUF_TYPE_BOOL);
     const uint32_t pooling = pools < 0 ? LLAMA_POOLING_TYPE_NONE : gguf_get_val_u32(head, pools);
     if (strcmp(type, "") != 0 && strcmp(type, "model") != 0) {
         return err_set(why, SHOAL_EUNSUPPORTED, "the file is no model, but of the type \"%.32s\"",
@@ -63,7 +48,7 @@ static enum shoal_err find_kind(const struct gguf_context *head, enum model_kind
                gguf_find_tensor(head, "cls.weight") >= 0) {
         *kind = MODEL_RERANKER;
     } else if ((causal >= 0 && !gguf_get_val_bool(head, causal)) ||
-               strstr(string_of(head, "general.architecture"), "bert") != NULL) {
+               strstr(gguf_head__string(head, "general.architecture"), "bert") != NULL) {
         return err_set(why, SHOAL_EUNSUPPORTED,
                        "the model writes no text, and its file names no pooling that makes one "
                        "vector of a text");
@@ -71,7 +56,8 @@ static enum shoal_err find_kind(const struct gguf_context *head, enum model_kind
         *kind = MODEL_GENERATOR;
     }
     /* llama.cpp's converter leaves BERT's pooler out, and the scores mean nothing without it. */
-    if (*kind == MODEL_RERANKER && strcmp(string_of(head, "general.architecture"), "bert") == 0 &&
+    if (*kind == MODEL_RERANKER &&
+        strcmp(gguf_head__string(head, "general.architecture"), "bert") == 0 &&
         gguf_find_tensor(head, "cls.weight") < 0) {
         return err_set(why, SHOAL_EUNSUPPORTED,
                        "the file lacks a part of its classifier: pull the publisher's weights");
@@ -81,7 +67,7 @@ static enum shoal_err find_kind(const struct gguf_context *head, enum model_kind
 
 enum shoal_err trial_of_template(const struct gguf_context *head, struct errbuf *why)
 {
-    const struct slice source = slice_from_str(string_of(head, "tokenizer.chat_template"));
+    const struct slice source = slice_from_str(gguf_head__string(head, "tokenizer.chat_template"));
     return source.len == 0 ? SHOAL_OK : chat_template_check(source, why);
 }
 

@@ -230,7 +230,7 @@ static enum shoal_err write_table(const struct distillation *d, const char *path
 {
     const struct shrink_config *config = d->run->config;
     const int64_t shape[GGML_MAX_DIMS] = { (int64_t)d->dim, (int64_t)d->vocabulary, 1, 1 };
-    char key[TENSOR_FILE_KEY_MAX];
+    char key[GGUF_HEAD_KEY_MAX];
     struct rewrite plan;
     enum shoal_err rc = rewrite__init(&plan, config, d->run->source);
     if (rc == SHOAL_OK) {
@@ -244,7 +244,7 @@ static enum shoal_err write_table(const struct distillation *d, const char *path
                       .data = (const char *)d->table },
             .type = rewrite__type(config->bits == 0 ? 8 : config->bits, d->dim),
         };
-        gguf_set_val_u32(plan.head, tensor_file__own_key(plan.source, "context_length", key),
+        gguf_set_val_u32(plan.head, gguf_head__own_name(plan.source->head, "context_length", key),
                          STATIC_TABLE_CONTEXT_TOKENS);
         rc = rewrite__write(&plan, path, NULL, d->why);
     }

@@ -132,9 +132,8 @@ static enum shoal_err read_gguf_pair(struct lora *l, const struct tensor_file *f
         return SHOAL_OK;
     }
     TRY(begin_pair(l, i, (struct lora_shapes){ a.rows, a.cols, b.rows, b.cols }));
-    const int64_t id = gguf_find_key(f->head, "adapter.lora.alpha");
-    const bool has_alpha = id >= 0 && gguf_get_kv_type(f->head, id) == GGUF_TYPE_FLOAT32 &&
-                           gguf_get_val_f32(f->head, id) != 0;
+    const int64_t id = gguf_head__key(f->head, "adapter.lora.alpha", GGUF_TYPE_FLOAT32);
+    const bool has_alpha = id >= 0 && gguf_get_val_f32(f->head, id) != 0;
     p->scale = has_alpha ? gguf_get_val_f32(f->head, id) / (float)p->rank : 1;
     for (size_t row = 0; row < a.rows; row++) {
         file_tensor__row(&a, row, p->a + row * a.cols);
@@ -148,15 +147,15 @@ static enum shoal_err read_gguf_pair(struct lora *l, const struct tensor_file *f
 static enum shoal_err read_gguf(struct lora *l, const char *path)
 {
     struct tensor_file f;
-    const char *arch = tensor_file__string(l->plan->source, "general.architecture");
+    const char *arch = gguf_head__string(l->plan->source->head, "general.architecture");
     enum shoal_err rc = tensor_file__open_path(path, &f, l->why);
     if (rc != SHOAL_OK) {
         goto done;
     }
-    if (strcmp(tensor_file__string(&f, "adapter.type"), "lora") != 0 ||
+    if (strcmp(gguf_head__string(f.head, "adapter.type"), "lora") != 0 ||
         gguf_find_key(f.head, "adapter.alora.invocation_tokens") >= 0) {
         rc = err_set(l->why, SHOAL_EUNSUPPORTED, "the file is no plain LoRA adapter");
-    } else if (strcmp(tensor_file__string(&f, "general.architecture"), arch) != 0) {
+    } else if (strcmp(gguf_head__string(f.head, "general.architecture"), arch) != 0) {
         rc = err_set(l->why, SHOAL_EINVAL, "it is for another architecture than %.32s", arch);
     }
     for (size_t i = 0; rc == SHOAL_OK && i < l->plan->len; i++) {
@@ -215,7 +214,7 @@ static enum shoal_err read_peft_config(const struct lora *l, const char *dir, st
         "use_dora",          "use_qalora", "fan_in_fan_out",         "alpha_pattern",
         "layer_replication", "lora_bias",  "alora_invocation_tokens"
     };
-    const char *arch = tensor_file__string(l->plan->source, "general.architecture");
+    const char *arch = gguf_head__string(l->plan->source->head, "general.architecture");
     SCOPED(json_free) struct json_doc *doc = NULL;
     TRY(given_load(dir, PEFT_CONFIG, &doc, l->why));
     const struct json_value config = json_root(doc);

@@ -31,7 +31,7 @@ struct pruning {
 
 static uint32_t period_of(const struct tensor_file *source)
 {
-    const char *arch = tensor_file__string(source, "general.architecture");
+    const char *arch = gguf_head__string(source->head, "general.architecture");
     for (int64_t id = 0; id < gguf_get_n_kv(source->head); id++) {
         const char *key = gguf_get_key(source->head, id);
         if (gguf_get_kv_type(source->head, id) == GGUF_TYPE_ARRAY &&
@@ -54,7 +54,7 @@ enum shoal_err prune__check(const struct shrink_config *config, const struct ten
     const uint32_t period = period_of(source);
     if (period == 0 || layers > SHRINK_LAYERS_MAX) {
         return err_set(why, SHOAL_EUNSUPPORTED, "layers of this %.32s model cannot be removed",
-                       tensor_file__string(source, "general.architecture"));
+                       gguf_head__string(source->head, "general.architecture"));
     }
     const uint32_t most = config->base->kind == MODEL_GENERATOR && layers < 3 ? 0 : layers / 2;
     if (config->prune > most) {

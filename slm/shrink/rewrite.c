@@ -113,7 +113,7 @@ size_t rewrite__quantize(struct rewrite *r, uint32_t bits)
 
 void rewrite__remove_layers(struct rewrite *r, const bool removed[SHRINK_LAYERS_MAX])
 {
-    char key[TENSOR_FILE_KEY_MAX];
+    char key[GGUF_HEAD_KEY_MAX];
     uint32_t places[SHRINK_LAYERS_MAX];
     uint32_t kept = 0;
     const uint32_t layers = tensor_file__number(r->source, "block_count");
@@ -121,7 +121,7 @@ void rewrite__remove_layers(struct rewrite *r, const bool removed[SHRINK_LAYERS_
         places[i] = kept;
         kept += removed[i] ? 0 : 1;
     }
-    gguf_set_val_u32(r->head, tensor_file__own_key(r->source, "block_count", key), kept);
+    gguf_set_val_u32(r->head, gguf_head__own_name(r->source->head, "block_count", key), kept);
     for (size_t i = 0; i < r->len; i++) {
         struct planned_tensor *t = &r->tensors[i];
         char *rest = NULL;

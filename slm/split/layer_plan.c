@@ -2,6 +2,7 @@
 
 #include "base/order.h"
 #include "slm/backend/backend.h"
+#include "slm/gguf_head.h"
 #include "slm/model.h"
 
 #include <gguf.h>
@@ -24,17 +25,12 @@
 static uint64_t setting(const struct gguf_context *file, const char *name, uint32_t layer,
                         uint64_t fallback)
 {
-    char key[128];
-    const int64_t arch = gguf_find_key(file, "general.architecture");
-    if (arch < 0 || gguf_get_kv_type(file, arch) != GGUF_TYPE_STRING) {
-        return fallback;
+    const int64_t single = gguf_head__own_key(file, name, GGUF_TYPE_UINT32);
+    const int64_t id = gguf_head__own_key(file, name, GGUF_TYPE_ARRAY);
+    if (single >= 0) {
+        return gguf_get_val_u32(file, single);
     }
-    (void)snprintf(key, sizeof(key), "%s.%s", gguf_get_val_str(file, arch), name);
-    const int64_t id = gguf_find_key(file, key);
-    if (id >= 0 && gguf_get_kv_type(file, id) == GGUF_TYPE_UINT32) {
-        return gguf_get_val_u32(file, id);
-    }
-    if (id >= 0 && gguf_get_kv_type(file, id) == GGUF_TYPE_ARRAY &&
+    if (id >= 0 &&
         (gguf_get_arr_type(file, id) == GGUF_TYPE_UINT32 ||
          gguf_get_arr_type(file, id) == GGUF_TYPE_INT32) &&
         layer < gguf_get_arr_n(file, id)) {
