@@ -344,7 +344,6 @@ static enum shoal_err put_chat_template(struct conversion *c, const char *dir)
     struct json_value list;
     struct json_value item;
     struct slice text;
-    char path[DISK_PATH_MAX];
     if (json_get_string(json_root(c->tokenizer_config), "chat_template", &text)) {
         return put_text(c, key, text);
     }
@@ -356,22 +355,10 @@ static enum shoal_err put_chat_template(struct conversion *c, const char *dir)
             }
         }
     }
-    struct buf file;
-    buf_init(&file, TEMPLATE_BYTES_MAX);
-    enum shoal_err rc = disk_join(path, sizeof(path), dir, "chat_template.jinja");
-    if (rc != SHOAL_OK) {
-        goto done;
-    }
-    rc = disk_real()->read_whole(NULL, path, &file, c->why);
-    if (rc != SHOAL_OK) {
-        goto done;
-    }
-    if (file.len > 0) {
-        rc = put_text(c, key, buf_slice(&file));
-    }
-done:
-    buf_release(&file);
-    return rc == SHOAL_ENOTFOUND ? SHOAL_OK : rc;
+    SCOPED(buf_release) struct buf file = buf_make(TEMPLATE_BYTES_MAX);
+    const enum shoal_err rc = given_read(dir, "chat_template.jinja", &file, c->why);
+    TRY(rc == SHOAL_ENOTFOUND ? SHOAL_OK : rc);
+    return file.len > 0 ? put_text(c, key, buf_slice(&file)) : SHOAL_OK;
 }
 
 /* How the publisher draws words from it, under the keys that libllama has for this. */

@@ -4,6 +4,13 @@
 
 #define CONFIG_BYTES_MAX (256u << 20) /* the tokenizers of large vocabularies have 30 MB */
 
+enum shoal_err given_read(const char *dir, const char *name, struct buf *out, struct errbuf *why)
+{
+    char path[DISK_PATH_MAX];
+    TRY(disk_join(path, sizeof(path), dir, name));
+    return disk_real()->read_whole(NULL, path, out, why);
+}
+
 enum shoal_err given_load(const char *dir, const char *name, struct json_doc **out,
                           struct errbuf *why)
 {

@@ -11,6 +11,9 @@
 
 #include <stdbool.h>
 
+/* Appends the file dir/name. Errors as those of a disk's read_whole. */
+SHOAL_MUST_CHECK enum shoal_err given_read(const char *dir, const char *name, struct buf *out,
+                                           struct errbuf *why);
 /* Parses dir/name; an empty object when there is no such file. The caller frees *out.
  * SHOAL_ECORRUPT no JSON; SHOAL_EIO, SHOAL_ENOMEM. */
 SHOAL_MUST_CHECK enum shoal_err given_load(const char *dir, const char *name, struct json_doc **out,

@@ -21,7 +21,6 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define LISTING_BYTES_MAX (16u << 20)
 /* A repository, a GGUF file of its model, and that file's SHA-256. SHOAL_READY_GGUF replaces it. */
 #define READY_GGUF                                                                           \
     "HuggingFaceTB/SmolLM3-3B "                                                              \
@@ -93,17 +92,13 @@ static bool on_progress(void *arg, const char *file, uint64_t done, uint64_t tot
     return tell_progress(arg, step, done, total);
 }
 
-static enum shoal_err fetch_shard(void *arg, const char *name, struct errbuf *why)
+static enum shoal_err fetch_shard(void *f, const char *dir, const char *name, struct errbuf *why)
 {
-    void **both = arg;
-    return fetch_file(both[0], name, ((const struct pull *)both[1])->from, why);
+    return fetch_file(f, name, dir, why);
 }
 
 static enum shoal_err fetch_weights(struct pull *p, struct fetch *f)
 {
-    char path[DISK_PATH_MAX];
-    struct buf index;
-    void *both[2] = { f, p };
     if (p->sha256 != NULL && check_weights(p, NULL) == SHOAL_OK) {
         return SHOAL_OK; /* fetched before: whatever the hub has now, these are wanted */
     }
@@ -112,22 +107,7 @@ static enum shoal_err fetch_weights(struct pull *p, struct fetch *f)
         return rc;
     }
     rc = fetch_file(f, SAFETENSORS_INDEX_NAME, p->from, p->why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    buf_init(&index, LISTING_BYTES_MAX);
-    rc = disk_join(path, sizeof(path), p->from, SAFETENSORS_INDEX_NAME);
-    if (rc != SHOAL_OK) {
-        goto done;
-    }
-    rc = disk_real()->read_whole(NULL, path, &index, p->why);
-    if (rc != SHOAL_OK) {
-        goto done;
-    }
-    rc = safetensors_each_file(buf_slice(&index), fetch_shard, both, p->why);
-done:
-    buf_release(&index);
-    return rc;
+    return rc == SHOAL_OK ? safetensors_each_file(p->from, fetch_shard, f, p->why) : rc;
 }
 
 /* Some mirrors refuse a file that is not there. A copy from an earlier commit must not stay. */

@@ -2,8 +2,8 @@
 
 #include "base/array.h"
 #include "base/disk.h"
-#include "base/json/json.h"
 #include "base/mem.h"
+#include "slm/hub/given.h"
 
 #include <assert.h>
 #include <ggml.h>
@@ -165,82 +165,53 @@ static int compare_names(const void *a, const void *b)
 }
 
 /* The index names for each tensor the file that it is in. */
-enum shoal_err safetensors_each_file(struct slice index,
-                                     enum shoal_err (*each)(void *arg, const char *name,
-                                                            struct errbuf *why),
+enum shoal_err safetensors_each_file(const char *dir,
+                                     enum shoal_err (*each)(void *arg, const char *dir,
+                                                            const char *name, struct errbuf *why),
                                      void *arg, struct errbuf *why)
 {
-    char(*seen)[256] = mem_calloc(FILES_MAX, sizeof(*seen));
+    SCOPED(buf_release) struct buf index = buf_make(INDEX_BYTES_MAX);
+    SCOPED(mem_free) char(*seen)[256] = mem_calloc(FILES_MAX, sizeof(*seen));
+    SCOPED(json_free) struct json_doc *doc = NULL;
     size_t len = 0;
-    struct json_doc *doc = NULL;
     struct json_value map;
     struct json_value v;
     struct slice name;
-    enum shoal_err rc = seen == NULL ? SHOAL_ENOMEM : json_parse(index, &doc, why);
-    if (rc != SHOAL_OK) {
-        goto end;
-    }
+    TRY_ALLOC(seen);
+    TRY(given_read(dir, SAFETENSORS_INDEX_NAME, &index, why));
+    TRY(json_parse(buf_slice(&index), &doc, why));
     if (!json_get(json_root(doc), "weight_map", &map)) {
-        rc = err_set(why, SHOAL_ECORRUPT, "%s has no weight_map", SAFETENSORS_INDEX_NAME);
-        goto end;
+        return err_set(why, SHOAL_ECORRUPT, "%s has no weight_map", SAFETENSORS_INDEX_NAME);
     }
-    for (struct json_iter it = json_iter(map); rc == SHOAL_OK && json_next(&it, NULL, &v);) {
+    for (struct json_iter it = json_iter(map); json_next(&it, NULL, &v);) {
         size_t i = 0;
         if (!json_string(v, &name) || name.len >= sizeof(*seen) ||
             memchr(name.data, '/', name.len) != NULL || len == FILES_MAX) {
-            rc = err_set(why, SHOAL_ECORRUPT, "%s names no proper files", SAFETENSORS_INDEX_NAME);
-            break;
+            return err_set(why, SHOAL_ECORRUPT, "%s names no proper files", SAFETENSORS_INDEX_NAME);
         }
         while (i < len && !slice_is(name, seen[i])) {
             i++;
         }
         if (i == len) {
             memcpy(seen[len], name.data, name.len);
-            rc = each(arg, seen[len++], why);
+            TRY(each(arg, dir, seen[len++], why));
         }
     }
-end:
-    json_free(doc);
-    mem_free(seen);
-    return rc;
+    return SHOAL_OK;
 }
 
-struct adding {
-    struct safetensors *to;
-    const char *dir;
-};
-
-static enum shoal_err add_named(void *arg, const char *name, struct errbuf *why)
+static enum shoal_err add_named(void *s, const char *dir, const char *name, struct errbuf *why)
 {
-    const struct adding *a = arg;
     char path[DISK_PATH_MAX];
-    const enum shoal_err rc = disk_join(path, sizeof(path), a->dir, name);
-    return rc == SHOAL_OK ? add_file(a->to, path, why) : rc;
+    const enum shoal_err rc = disk_join(path, sizeof(path), dir, name);
+    return rc == SHOAL_OK ? add_file(s, path, why) : rc;
 }
 
 /* One file, or those of the index when there is no such one. */
 static enum shoal_err add_files(struct safetensors *s, const char *dir, struct errbuf *why)
 {
-    struct adding adding = { .to = s, .dir = dir };
-    enum shoal_err rc = add_named(&adding, SAFETENSORS_NAME, why);
-    if (rc != SHOAL_ENOTFOUND) {
-        return rc;
-    }
-    char path[DISK_PATH_MAX];
-    struct buf index;
-    buf_init(&index, INDEX_BYTES_MAX);
-    rc = disk_join(path, sizeof(path), dir, SAFETENSORS_INDEX_NAME);
-    if (rc != SHOAL_OK) {
-        goto done;
-    }
-    rc = disk_real()->read_whole(NULL, path, &index, why);
-    if (rc != SHOAL_OK) {
-        goto done;
-    }
-    rc = safetensors_each_file(buf_slice(&index), add_named, &adding, why);
-done:
-    buf_release(&index);
-    return rc;
+    const enum shoal_err rc = add_named(s, dir, SAFETENSORS_NAME, why);
+    return rc == SHOAL_ENOTFOUND ? safetensors_each_file(dir, add_named, s, why) : rc;
 }
 
 static enum shoal_err open_with(enum shoal_err (*add)(struct safetensors *s, const char *path,

@@ -47,9 +47,10 @@ const struct safetensor *safetensors_find(const struct safetensors *s, struct sl
 /* One row as floats, cols of them. The element is one of the first three. */
 void safetensor_row(const struct safetensor *t, uint64_t row, float *out);
 
-/* Calls `each` with the file names that an index lists, each once; it returns false to stop. */
+/* Calls `each` once with each file name that the directory's index lists, until it fails. */
 SHOAL_MUST_CHECK enum shoal_err safetensors_each_file(
-    struct slice index, enum shoal_err (*each)(void *arg, const char *name, struct errbuf *why),
+    const char *dir,
+    enum shoal_err (*each)(void *arg, const char *dir, const char *name, struct errbuf *why),
     void *arg, struct errbuf *why);
 
 #endif

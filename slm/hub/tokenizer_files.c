@@ -1,17 +1,17 @@
 #include "slm/hub/tokenizer_files.h"
 
-#include "base/disk.h"
+#include "base/json/json_literal.h"
 #include "base/scan.h"
 #include "slm/hub/given.h"
 
 #define FILE_BYTES_MAX (64u << 20)
 
 /* One pair a line. The first line may name the format's version. */
-static void put_merges(struct json_writer *w, struct slice text)
+static void put_merges(struct json_writer *w, const void *text)
 {
     static const char version[] = "#version";
     json_begin_array(w);
-    for (struct text_lines l = lines_of(text); lines_next(&l);) {
+    for (struct text_lines l = lines_of(buf_slice(text)); lines_next(&l);) {
         if (l.line.len > 0 && !slice_begins(l.line, version)) {
             json_put_string(w, l.line);
         }
@@ -19,50 +19,16 @@ static void put_merges(struct json_writer *w, struct slice text)
     json_end_array(w);
 }
 
-static void put_all(struct json_writer *w, struct json_value vocabulary, struct slice merges)
-{
-    json_begin_object(w);
-    json_key(w, "pre_tokenizer");
-    json_begin_object(w);
-    json_member_str(w, "type", "ByteLevel");
-    json_end_object(w);
-    json_key(w, "model");
-    json_begin_object(w);
-    json_member_value(w, "vocab", vocabulary);
-    json_key(w, "merges");
-    put_merges(w, merges);
-    json_end_object(w);
-    json_end_object(w);
-}
-
 static enum shoal_err join(const char *dir, struct json_value vocabulary, struct json_doc **out,
                            struct errbuf *why)
 {
-    char path[DISK_PATH_MAX];
-    struct buf merges;
-    struct buf whole;
-    struct json_writer w;
-    buf_init(&merges, FILE_BYTES_MAX);
-    buf_init(&whole, 2 * FILE_BYTES_MAX);
-    enum shoal_err rc = disk_join(path, sizeof(path), dir, "merges.txt");
-    if (rc != SHOAL_OK) {
-        goto done;
-    }
-    rc = disk_real()->read_whole(NULL, path, &merges, why);
-    if (rc != SHOAL_OK) {
-        goto done;
-    }
-    json_writer_init(&w, &whole);
-    put_all(&w, vocabulary, buf_slice(&merges));
-    rc = whole.failed;
-    if (rc != SHOAL_OK) {
-        goto done;
-    }
-    rc = json_parse(buf_slice(&whole), out, why);
-done:
-    buf_release(&merges);
-    buf_release(&whole);
-    return rc;
+    SCOPED(buf_release) struct buf merges = buf_make(FILE_BYTES_MAX);
+    SCOPED(buf_release) struct buf whole = buf_make(2 * FILE_BYTES_MAX);
+    TRY(given_read(dir, "merges.txt", &merges, why));
+    TRY(JSON_BUILD(
+        &whole, KV_OBJECT("pre_tokenizer", KV("type", "ByteLevel")),
+        KV_OBJECT("model", KV("vocab", vocabulary), KV_BY("merges", put_merges, &merges))));
+    return json_parse(buf_slice(&whole), out, why);
 }
 
 enum shoal_err tokenizer_files_load(const char *dir, struct json_doc **out, struct errbuf *why)
