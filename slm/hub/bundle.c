@@ -328,10 +328,7 @@ static enum shoal_err commit(const struct installation *in, struct listed_model 
 {
     const struct disk *disk = disk_shared();
     char path[DISK_PATH_MAX];
-    if (snprintf(path, sizeof(path), "%s/%s.gguf", in->config->dir, model->name) >=
-        (int)sizeof(path)) {
-        return err_set(in->why, SHOAL_ETOOBIG, "the store's path is too long");
-    }
+    TRY(store_path(in->config->dir, model->name, ".gguf", path, in->why));
     const enum shoal_err rc = disk->rename(disk->arg, model->path, path, in->why);
     memcpy(model->path, path, sizeof(path));
     return rc == SHOAL_OK ? store_add(in->config->dir, model, in->why) : rc;

@@ -302,15 +302,6 @@ static enum shoal_err make_model(struct pull *p)
     return gguf_parts_join(p->gguf, p->fresh, is_fetched, p->why);
 }
 
-/* The caller frees *out, after a failure too. */
-static enum shoal_err read_list(const struct pull *p, struct models **out)
-{
-    *out = mem_calloc(1, sizeof(**out));
-    const enum shoal_err rc = *out == NULL ? SHOAL_ENOMEM
-                                           : store_read(p->config->dir, *out, p->why);
-    return rc == SHOAL_ENOTFOUND ? SHOAL_OK : rc;
-}
-
 /* The source of a model that is not here yet may name a revision. */
 static bool has_other_source(const struct listed_model *listed, const struct listed_model *fresh)
 {
@@ -321,7 +312,7 @@ static bool has_other_source(const struct listed_model *listed, const struct lis
 static enum shoal_err check_name(const struct pull *p)
 {
     struct models *list = NULL;
-    enum shoal_err rc = read_list(p, &list);
+    enum shoal_err rc = store_load(p->config->dir, false, &list, p->why);
     const struct listed_model *m = rc == SHOAL_OK ? store_find_name(list, p->model->name) : NULL;
     if (m != NULL && has_other_source(m, p->model)) {
         rc = err_set(p->why, SHOAL_EEXISTS, "%s is here already, from %s: remove it first", m->name,
@@ -335,7 +326,7 @@ static enum shoal_err check_name(const struct pull *p)
 static enum shoal_err take_listed(const struct pull *p, bool *taken)
 {
     struct models *list = NULL;
-    const enum shoal_err rc = read_list(p, &list);
+    const enum shoal_err rc = store_load(p->config->dir, false, &list, p->why);
     const struct listed_model *m = rc == SHOAL_OK ? store_find_name(list, p->model->name) : NULL;
     *taken = m != NULL && m->path[0] != '\0';
     if (*taken) {
@@ -368,7 +359,7 @@ static enum shoal_err choose_name(struct pull *p)
     struct models *list = NULL;
     bool stays = false;
     memcpy(first, name, sizeof(first));
-    enum shoal_err rc = read_list(p, &list);
+    enum shoal_err rc = store_load(p->config->dir, false, &list, p->why);
     for (unsigned version = 2; rc == SHOAL_OK; version++) {
         rc = must_stay(p, store_find_name(list, name), &stays);
         if (rc != SHOAL_OK || !stays) {
@@ -383,19 +374,11 @@ static enum shoal_err choose_name(struct pull *p)
     return rc;
 }
 
-static enum shoal_err print_path(const struct pull *p, const char *end, char out[DISK_PATH_MAX])
-{
-    const int n = snprintf(out, DISK_PATH_MAX, "%s/%s%s", p->config->dir, p->model->name, end);
-    return n > 0 && n < DISK_PATH_MAX
-               ? SHOAL_OK
-               : err_set(p->why, SHOAL_ETOOBIG, "the store's path is too long");
-}
-
 static enum shoal_err keep_model(struct pull *p)
 {
     const struct disk *disk = disk_shared();
     struct listed_model *out = p->model;
-    enum shoal_err rc = print_path(p, ".gguf.new", p->fresh);
+    enum shoal_err rc = store_path(p->config->dir, out->name, ".gguf.new", p->fresh, p->why);
     if (rc != SHOAL_OK) {
         return rc;
     }
@@ -416,7 +399,7 @@ static enum shoal_err keep_model(struct pull *p)
     if (rc != SHOAL_OK) {
         goto fail;
     }
-    rc = print_path(p, ".gguf", out->path);
+    rc = store_path(p->config->dir, out->name, ".gguf", out->path, p->why);
     if (rc != SHOAL_OK) {
         goto fail;
     }

@@ -1,6 +1,7 @@
 #include "slm/hub/signature.h"
 
 #include "base/digest.h"
+#include "base/scan.h"
 
 #include <ctype.h>
 #include <stdio.h>
@@ -18,20 +19,16 @@ static enum shoal_err read_key_file(const char *path, struct buf *out, struct er
 
 static enum shoal_err parse_keys(struct slice text, struct trusted_keys *out, struct errbuf *why)
 {
-    for (size_t at = 0, number = 1; at < text.len; number++) {
-        const char *end = memchr(text.data + at, '\n', text.len - at);
-        const struct slice line = slice_make(
-            text.data + at, end == NULL ? text.len - at : (size_t)(end - text.data) - at);
-        at += line.len + 1;
-        if (line.len == 0 || line.data[0] == '#' || slice_is(line, "\r")) {
+    for (struct text_lines l = lines_of(text); lines_next(&l);) {
+        if (l.line.len == 0 || l.line.data[0] == '#') {
             continue;
         }
         if (out->len == TRUSTED_KEYS_MAX) {
             return err_set(why, SHOAL_EINVAL, "it has over %d keys", TRUSTED_KEYS_MAX);
         }
-        const enum shoal_err rc = ssh_public_key_parse(line, &out->keys[out->len++], why);
+        const enum shoal_err rc = ssh_public_key_parse(l.line, &out->keys[out->len++], why);
         if (rc != SHOAL_OK) {
-            return err_prefix(why, rc == SHOAL_EPARSE ? SHOAL_EINVAL : rc, "line %zu", number);
+            return err_prefix(why, rc == SHOAL_EPARSE ? SHOAL_EINVAL : rc, "line %u", l.number);
         }
     }
     return out->len > 0 ? SHOAL_OK : err_set(why, SHOAL_EINVAL, "it has no key");

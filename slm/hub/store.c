@@ -1,6 +1,7 @@
 #include "slm/hub/store.h"
 
-#include "base/json/json.h"
+#include "base/folder_lock.h"
+#include "base/json/json_literal.h"
 #include "base/json/json_members.h"
 #include "base/log.h"
 #include "base/mem.h"
@@ -143,6 +144,24 @@ enum shoal_err store_read_beside_program(struct models *out, struct errbuf *why)
     return SHOAL_OK;
 }
 
+enum shoal_err store_load(const char *dir, bool with_shipped, struct models **out,
+                          struct errbuf *why)
+{
+    *out = mem_calloc(1, sizeof(**out));
+    TRY_ALLOC(*out);
+    TRY(with_shipped ? store_read_beside_program(*out, why) : SHOAL_OK);
+    const enum shoal_err rc = store_read(dir, *out, why);
+    return rc == SHOAL_ENOTFOUND ? SHOAL_OK : rc;
+}
+
+enum shoal_err store_path(const char *dir, const char *name, const char *end,
+                          char out[DISK_PATH_MAX], struct errbuf *why)
+{
+    const int n = snprintf(out, DISK_PATH_MAX, "%s/%s%s", dir, name, end);
+    return n > 0 && n < DISK_PATH_MAX ? SHOAL_OK
+                                      : err_set(why, SHOAL_ETOOBIG, "the store's path is too long");
+}
+
 const struct listed_model *store_find(const struct models *m, enum model_kind kind,
                                       struct slice name)
 {
@@ -167,50 +186,17 @@ const struct listed_model *store_find_name(const struct models *m, const char *n
 
 /* --- changing --------------------------------------------------------------------------------- */
 
-/* One process at a time reads the list, changes and writes it: it holds the directory locked, until
- * it closes *fd. */
-static enum shoal_err lock(const char *dir, int *fd, struct errbuf *why)
-{
-    const struct disk *disk = disk_shared();
-    enum shoal_err rc = disk->make_dir(disk->arg, dir, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    *fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    if (*fd < 0) {
-        return err_errno(why, errno, "%s", dir);
-    }
-    while (flock(*fd, LOCK_EX) != 0) {
-        if (errno != EINTR) {
-            rc = err_errno(why, errno, "%s", dir);
-            close(*fd);
-            return rc;
-        }
-    }
-    return SHOAL_OK;
-}
-
 static void put_model(struct json_writer *w, const struct listed_model *m)
 {
-    json_begin_object(w);
-    json_member_str(w, "name", m->name);
-    json_member_str(w, "kind", model_kind_word(m->kind));
-    if (m->path[0] != '\0') {
-        json_member_str(w, "file", strrchr(m->path, '/') + 1);
-        json_member_str(w, "sha256", m->sha256);
-    } else if (m->weights_sha256[0] != '\0') {
-        json_member_str(w, "weights_sha256", m->weights_sha256);
-    }
-    if (m->is_on_demand) {
-        json_member_bool(w, "on_demand", true);
-    }
-    json_member_u64(w, "dims", m->dim);
-    json_member_u64(w, "context", m->context);
-    json_member_str(w, "source", m->source);
-    if (m->signature[0] != '\0') {
-        json_member_str(w, "signature", m->signature);
-    }
-    json_end_object(w);
+    const bool is_here = m->path[0] != '\0';
+    JSON_PUT(
+        w, KV("name", m->name), KV("kind", model_kind_word(m->kind)),
+        KV_IF(is_here, KV("file", strrchr(m->path, '/') + 1)),
+        KV_IF(is_here, KV("sha256", m->sha256)),
+        KV_IF(!is_here && m->weights_sha256[0] != '\0', KV("weights_sha256", m->weights_sha256)),
+        KV_IF(m->is_on_demand, KV_BOOL("on_demand", true)), KV("dims", m->dim),
+        KV("context", m->context), KV("source", m->source),
+        KV_IF(m->signature[0] != '\0', KV("signature", m->signature)));
 }
 
 enum shoal_err store_print(const struct models *m, struct buf *out)
@@ -225,126 +211,76 @@ enum shoal_err store_print(const struct models *m, struct buf *out)
     return out->failed;
 }
 
-static enum shoal_err write_list(const char *dir, const struct models *m, struct errbuf *why)
+/* Puts `model` in the place of the one of this name, or takes that one off if `model` is NULL. The
+ * file that is no longer listed is removed. The caller holds the lock. */
+static enum shoal_err change_list(const char *dir, const char *name,
+                                  const struct listed_model *model, struct errbuf *why)
 {
     const struct disk *disk = disk_shared();
     char path[DISK_PATH_MAX];
-    struct buf text;
-    enum shoal_err rc = disk_join(path, sizeof(path), dir, STORE_LIST_NAME);
-    if (rc != SHOAL_OK) {
-        return rc;
+    SCOPED(buf_release) struct buf text = buf_make(STORE_LIST_MAX);
+    SCOPED(mem_free) struct models *list = NULL;
+    TRY(store_load(dir, false, &list, why));
+    const size_t place = place_of(list, name); /* The first of a kind stays the first. */
+    const struct listed_model old = place < list->len ? list->files[place]
+                                                      : (struct listed_model){ .dim = 0 };
+    if (model == NULL && old.path[0] == '\0') {
+        return err_set(why, SHOAL_ENOTFOUND, "%s has no model \"%s\"", dir, name);
     }
-    buf_init(&text, STORE_LIST_MAX);
-    rc = store_print(m, &text);
-    if (rc != SHOAL_OK) {
-        goto done;
+    if (place == MODELS_MAX) {
+        return err_set(why, SHOAL_EFULL, "%s has %d models already: remove one", dir, MODELS_MAX);
     }
-    rc = disk->write_whole(disk->arg, path, text.data, text.len, why);
-done:
-    buf_release(&text);
-    return rc;
+    if (model != NULL) {
+        list->files[place] = *model;
+        list->len += place == list->len;
+    } else {
+        list->len--;
+        memmove(&list->files[place], &list->files[place + 1], (list->len - place) * sizeof(old));
+    }
+    TRY(disk_join(path, sizeof(path), dir, STORE_LIST_NAME));
+    TRY(store_print(list, &text));
+    TRY(disk->write_whole(disk->arg, path, text.data, text.len, why));
+    if (model == NULL) {
+        const enum shoal_err rc = disk->remove_file(disk->arg, old.path, why);
+        return rc == SHOAL_ENOTFOUND ? SHOAL_OK : rc;
+    }
+    if (old.path[0] != '\0' && strcmp(old.path, model->path) != 0) {
+        (void)disk->remove_file(disk->arg, old.path, NULL);
+    }
+    return SHOAL_OK;
 }
 
-/* The list without the model of this name; *old is where its file is, or "". */
-static enum shoal_err read_without(const char *dir, const char *name, struct models *out, char *old,
-                                   struct errbuf *why)
+/* One process at a time reads the list, changes and writes it: it holds the directory locked. */
+static enum shoal_err change(const char *dir, const char *name, const struct listed_model *model,
+                             struct errbuf *why)
 {
-    old[0] = '\0';
-    out->len = 0;
-    const enum shoal_err rc = store_read(dir, out, why);
-    for (size_t i = 0; i < out->len; i++) {
-        if (strcmp(out->files[i].name, name) == 0) {
-            memcpy(old, out->files[i].path, DISK_PATH_MAX);
-            out->len--;
-            memmove(&out->files[i], &out->files[i + 1], (out->len - i) * sizeof(out->files[0]));
-            break;
-        }
+    const struct disk *disk = disk_shared();
+    TRY(disk->make_dir(disk->arg, dir, why));
+    const int fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (fd < 0) {
+        return err_errno(why, errno, "%s", dir);
     }
-    return rc == SHOAL_ENOTFOUND ? SHOAL_OK : rc;
+    int locked = flock(fd, LOCK_EX);
+    while (locked != 0 && errno == EINTR) {
+        locked = flock(fd, LOCK_EX);
+    }
+    const enum shoal_err rc = locked == 0 ? change_list(dir, name, model, why)
+                                          : err_errno(why, errno, "%s", dir);
+    close(fd); /* gives the lock back */
+    return rc;
 }
 
 enum shoal_err store_add(const char *dir, const struct listed_model *model, struct errbuf *why)
 {
-    const struct disk *disk = disk_shared();
-    char old[DISK_PATH_MAX];
-    int fd = -1;
-    struct models *list = mem_calloc(1, sizeof(*list));
-    if (list == NULL) {
-        return SHOAL_ENOMEM;
-    }
-    enum shoal_err rc = lock(dir, &fd, why);
-    if (rc != SHOAL_OK) {
-        mem_free(list);
-        return rc;
-    }
-    rc = store_read(dir, list, why);
-    if (rc != SHOAL_OK && rc != SHOAL_ENOTFOUND) {
-        goto done;
-    }
-    const size_t place = place_of(list, model->name); /* The first of a kind stays the first. */
-    if (place == MODELS_MAX) {
-        rc = err_set(why, SHOAL_EFULL, "%s has %d models already: remove one", dir, MODELS_MAX);
-        goto done;
-    }
-    memcpy(old, list->files[place].path, sizeof(old));
-    list->files[place] = *model;
-    list->len += place == list->len;
-    rc = write_list(dir, list, why);
-    if (rc != SHOAL_OK) {
-        goto done;
-    }
-    if (old[0] != '\0' && strcmp(old, model->path) != 0) {
-        (void)disk->remove_file(disk->arg, old, NULL);
-    }
-done:
-    close(fd); /* gives the lock back */
-    mem_free(list);
-    return rc;
+    return change(dir, model->name, model, why);
 }
 
 enum shoal_err store_remove(const char *dir, const char *name, struct errbuf *why)
 {
-    const struct disk *disk = disk_shared();
-    char old[DISK_PATH_MAX];
-    int fd = -1;
-    struct models *list = mem_calloc(1, sizeof(*list));
-    if (list == NULL) {
-        return SHOAL_ENOMEM;
-    }
-    enum shoal_err rc = lock(dir, &fd, why);
-    if (rc != SHOAL_OK) {
-        mem_free(list);
-        return rc;
-    }
-    rc = read_without(dir, name, list, old, why);
-    if (rc != SHOAL_OK) {
-        goto done;
-    }
-    if (old[0] == '\0') {
-        rc = err_set(why, SHOAL_ENOTFOUND, "%s has no model \"%s\"", dir, name);
-        goto done;
-    }
-    rc = write_list(dir, list, why);
-    if (rc != SHOAL_OK) {
-        goto done;
-    }
-    rc = disk->remove_file(disk->arg, old, why);
-    rc = rc == SHOAL_ENOTFOUND ? SHOAL_OK : rc;
-done:
-    close(fd);
-    mem_free(list);
-    return rc;
+    return change(dir, name, NULL, why);
 }
 
 /* --- downloads -------------------------------------------------------------------------------- */
-
-static bool is_file_at(int fd, const char *path)
-{
-    struct stat opened;
-    struct stat named;
-    return fstat(fd, &opened) == 0 && stat(path, &named) == 0 && opened.st_dev == named.st_dev &&
-           opened.st_ino == named.st_ino;
-}
 
 enum shoal_err store_lock_folder(const char *path, int *fd, struct errbuf *why)
 {
@@ -357,7 +293,7 @@ enum shoal_err store_lock_folder(const char *path, int *fd, struct errbuf *why)
     if (opened < 0 && errno != ENOENT) {
         return err_errno(why, errno, "%s", path);
     }
-    if (opened >= 0 && flock(opened, LOCK_EX | LOCK_NB) == 0 && is_file_at(opened, path)) {
+    if (opened >= 0 && flock(opened, LOCK_EX | LOCK_NB) == 0 && folder_lock_is_at(opened, path)) {
         *fd = opened;
         return SHOAL_OK;
     }

@@ -61,6 +61,13 @@ SHOAL_MUST_CHECK enum shoal_err store_parse(struct slice text, const char *dir, 
 SHOAL_MUST_CHECK enum shoal_err store_print(const struct models *m, struct buf *out);
 /* Appends the list beside the program, if there is one. */
 SHOAL_MUST_CHECK enum shoal_err store_read_beside_program(struct models *out, struct errbuf *why);
+/* Reads the directory's list into a new one, perhaps behind the list beside the program. A missing
+ * list is empty. The caller frees *out, after a failure too. */
+SHOAL_MUST_CHECK enum shoal_err store_load(const char *dir, bool with_shipped, struct models **out,
+                                           struct errbuf *why);
+/* Prints "DIR/NAME" and `end`. SHOAL_ETOOBIG. */
+SHOAL_MUST_CHECK enum shoal_err store_path(const char *dir, const char *name, const char *end,
+                                           char out[DISK_PATH_MAX], struct errbuf *why);
 
 /* The first of the kind; with a name, that one: as listed, or as its source has it, in any case.
  * NULL when there is none. */

@@ -48,24 +48,15 @@ static enum shoal_err check_name(const struct shrink_config *config, struct errb
             "\"%s\" is no name for a model: take small letters, digits, '-', '_' and '.'",
             config->name);
     }
-    struct models *list = mem_calloc(1, sizeof(*list));
-    if (list == NULL) {
-        return SHOAL_ENOMEM;
+    SCOPED(mem_free) struct models *list = NULL;
+    TRY(store_load(config->dir, true, &list, why));
+    if (store_find_name(list, config->name) != NULL) {
+        return err_set(why, SHOAL_EEXISTS, "%s is here already: remove it, or give another name",
+                       config->name);
     }
-    enum shoal_err rc = store_read_beside_program(list, why);
-    rc = rc == SHOAL_OK ? store_read(config->dir, list, why) : rc;
-    rc = rc == SHOAL_ENOTFOUND ? SHOAL_OK : rc;
-    for (size_t i = 0; rc == SHOAL_OK && i < list->len; i++) {
-        if (strcmp(list->files[i].name, config->name) == 0) {
-            rc = err_set(why, SHOAL_EEXISTS, "%s is here already: remove it, or give another name",
-                         config->name);
-        }
-    }
-    if (rc == SHOAL_OK && list->len == MODELS_MAX && !config->is_dry_run) {
-        rc = err_set(why, SHOAL_EFULL, "there are %d models already: remove one", MODELS_MAX);
-    }
-    mem_free(list);
-    return rc;
+    return list->len == MODELS_MAX && !config->is_dry_run
+               ? err_set(why, SHOAL_EFULL, "there are %d models already: remove one", MODELS_MAX)
+               : SHOAL_OK;
 }
 
 static enum shoal_err sign(const struct shrink_config *config, struct listed_model *model,
@@ -99,15 +90,6 @@ static enum shoal_err open_source(struct shrinking *s)
     return rc;
 }
 
-static enum shoal_err print_path(const struct shrinking *s, const char *end,
-                                 char out[DISK_PATH_MAX])
-{
-    const int n = snprintf(out, DISK_PATH_MAX, "%s/%s%s", s->config->dir, s->config->name, end);
-    return n > 0 && n < DISK_PATH_MAX
-               ? SHOAL_OK
-               : err_set(s->why, SHOAL_ETOOBIG, "the store's path is too long");
-}
-
 /* A damaged base must not come out with a good checksum. */
 static enum shoal_err check_base(const struct shrinking *s)
 {
@@ -125,7 +107,7 @@ static enum shoal_err begin(struct shrinking *s)
 {
     const struct disk *disk = disk_shared();
     TRY(check_base(s));
-    TRY(print_path(s, ".gguf.new", s->fresh));
+    TRY(store_path(s->config->dir, s->config->name, ".gguf.new", s->fresh, s->why));
     TRY(disk->make_dir(disk->arg, s->config->dir, s->why));
     const int fd = open(s->fresh, O_WRONLY | O_CREAT | O_CLOEXEC, 0666);
     if (fd < 0) {
@@ -152,7 +134,7 @@ static enum shoal_err keep(struct shrinking *s, struct listed_model *out)
     TRY(digest_path(s->fresh, out->sha256, s->why));
     TRY(sign(config, out, s->why));
     TRY(check_name(config, s->why)); /* Minutes have passed. */
-    TRY(print_path(s, ".gguf", out->path));
+    TRY(store_path(s->config->dir, s->config->name, ".gguf", out->path, s->why));
     TRY(disk->sync_file(disk->arg, s->fresh, s->why));
     TRY(disk->rename(disk->arg, s->fresh, out->path, s->why));
     memcpy(s->fresh, out->path, sizeof(s->fresh));

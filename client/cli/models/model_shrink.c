@@ -23,26 +23,17 @@ static void on_progress(void *arg, const char *step, size_t done, size_t total)
 static enum shoal_err find_model(const char *dir, const char *name, struct listed_model *out,
                                  struct errbuf *why)
 {
-    struct models *list = mem_calloc(1, sizeof(*list));
-    if (list == NULL) {
-        return SHOAL_ENOMEM;
-    }
-    enum shoal_err rc = store_read_beside_program(list, why);
-    rc = rc == SHOAL_OK ? store_read(dir, list, why) : rc;
-    if (rc == SHOAL_OK || rc == SHOAL_ENOTFOUND) {
-        rc = err_set(why, SHOAL_ENOTFOUND, "no model is called \"%s\": see `shoal model list`",
-                     name);
-    }
-    for (size_t i = 0; rc == SHOAL_ENOTFOUND && name[0] != '\0' && i < list->len; i++) {
+    SCOPED(mem_free) struct models *list = NULL;
+    TRY(store_load(dir, true, &list, why));
+    for (size_t i = 0; name[0] != '\0' && i < list->len; i++) {
         const struct listed_model *m = store_find(list, list->files[i].kind, slice_from_str(name));
         if (m != NULL) {
             *out = *m;
             err_clear(why);
-            rc = SHOAL_OK;
+            return SHOAL_OK;
         }
     }
-    mem_free(list);
-    return rc;
+    return err_set(why, SHOAL_ENOTFOUND, "no model is called \"%s\": see `shoal model list`", name);
 }
 
 /* Returns 0 for no word, and UINT32_MAX for one that is not 8, 5 or 4. */
