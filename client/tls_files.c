@@ -4,29 +4,17 @@
 
 #include <string.h>
 
-/* Ends the text at the first `c`; what follows, or NULL when there is none. */
-static char *cut_at(char *text, char c)
-{
-    char *at = strchr(text, c);
-    if (at == NULL) {
-        return NULL;
-    }
-    *at = '\0';
-    return at + 1;
-}
-
 enum shoal_err tls_files_take(const char *address, struct tls_files *out, struct errbuf *why)
 {
     *out = (struct tls_files){ .text = mem_strdup(address) };
     if (out->text == NULL) {
         return SHOAL_ENOMEM;
     }
-    out->address = out->text;
-    char *next = cut_at(out->text, '?');
+    char *next = out->text;
+    out->address = strsep(&next, "?");
     while (next != NULL) {
-        char *name = next;
-        next = cut_at(name, '&');
-        const char *file = cut_at(name, '=');
+        char *file = strsep(&next, "&");
+        const char *name = strsep(&file, "=");
         const char **to = strcmp(name, "ca") == 0     ? &out->ca
                           : strcmp(name, "cert") == 0 ? &out->cert
                           : strcmp(name, "key") == 0  ? &out->key

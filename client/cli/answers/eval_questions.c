@@ -1,5 +1,6 @@
 /* The file of questions. Members that are not known are passed over, since public sets have many.
  */
+#include "base/json/json_read.h"
 #include "base/mem.h"
 #include "base/scan.h"
 #include "client/cli/answers/eval.h"
@@ -29,18 +30,12 @@ static enum shoal_err keep_json(struct eval *e, struct json_value v, struct slic
     return buf_keep(&text, &e->arena, out);
 }
 
-/* A member that is null counts as missing. */
-static bool get(struct json_value line, const char *name, struct json_value *out)
-{
-    return json_get(line, name, out) && json_kind(*out) != JSON_NULL;
-}
-
 /* Leaves *out and *len as they are if the member is missing. */
 static enum shoal_err take_texts(struct eval *e, struct json_value line, const char *name,
                                  const struct slice **out, size_t *len, struct errbuf *why)
 {
     struct json_value list;
-    if (!get(line, name, &list)) {
+    if (!json_given(line, name, &list)) {
         return SHOAL_OK;
     }
     if (json_kind(list) != JSON_ARRAY) {
@@ -65,7 +60,7 @@ static enum shoal_err take_question(struct eval *e, struct json_value line, stru
 {
     struct slice text = cli_text(line, "question", "");
     struct json_value list;
-    if (get(line, "messages", &list)) {
+    if (json_given(line, "messages", &list)) {
         if (text.len > 0) {
             return err_set(why, SHOAL_EINVAL, "give \"question\" or \"messages\", not both");
         }
@@ -96,7 +91,7 @@ static bool is_yes_or_no(const struct answer_key *key)
 static enum shoal_err take_rule(struct json_value line, struct answer_key *key, struct errbuf *why)
 {
     struct json_value unused;
-    if (!get(line, "judge", &unused)) {
+    if (!json_given(line, "judge", &unused)) {
         key->rule = is_yes_or_no(key) ? MATCH_YES_NO : MATCH_ANY;
         return SHOAL_OK;
     }
@@ -113,7 +108,7 @@ static enum shoal_err take_key(struct eval *e, struct json_value line, struct an
                                struct errbuf *why)
 {
     struct json_value v;
-    if (!get(line, "answers", &v) && get(line, "answer", &v)) {
+    if (!json_given(line, "answers", &v) && json_given(line, "answer", &v)) {
         return err_set(why, SHOAL_EINVAL, "write \"answers\": [..] in place of \"answer\"");
     }
     TRY(take_texts(e, line, "answers", &key->accepted, &key->accepted_len, why));
@@ -122,7 +117,7 @@ static enum shoal_err take_key(struct eval *e, struct json_value line, struct an
         TRY(take_texts(e, line, "evidence", &key->accepted, &key->accepted_len, why));
     }
     bool is_answerable = key->accepted_len > 0;
-    if (get(line, "answerable", &v) && !json_bool(v, &is_answerable)) {
+    if (json_given(line, "answerable", &v) && !json_bool(v, &is_answerable)) {
         return err_set(why, SHOAL_EINVAL, "\"answerable\" must be true or false");
     }
     if (is_answerable && key->accepted_len == 0) {
@@ -137,7 +132,7 @@ static enum shoal_err take_set(struct eval *e, struct json_value line, size_t *o
 {
     struct json_value v;
     struct slice name = SLICE_LIT("");
-    if (get(line, "set", &v) && !json_string(v, &name)) {
+    if (json_given(line, "set", &v) && !json_string(v, &name)) {
         return err_set(why, SHOAL_EINVAL, "\"set\" must be a text");
     }
     for (*out = 0; *out < e->sets_len; (*out)++) {
@@ -163,10 +158,10 @@ static enum shoal_err add_line(struct eval *e, struct slice text, uint64_t numbe
     TRY(take_key(e, line, &q.key, why));
     TRY(take_texts(e, line, "documents", &q.documents, &q.documents_len, why));
     TRY(take_set(e, line, &q.set, why));
-    TRY(get(line, "id", &v) ? keep_json(e, v, &q.id) : SHOAL_OK);
+    TRY(json_given(line, "id", &v) ? keep_json(e, v, &q.id) : SHOAL_OK);
     q.set_name = e->sets[q.set];
     q.is_unanswerable = q.key.accepted_len == 0 &&
-                        (get(line, "answerable", &v) || get(line, "answers", &v));
+                        (json_given(line, "answerable", &v) || json_given(line, "answers", &v));
     q.needs_all_documents = json_has_string(line, "kind", "two-hops");
     if (list->len == list->max) {
         return err_set(why, SHOAL_ETOOBIG, "a file may have %d questions", EVAL_QUESTIONS_MAX);

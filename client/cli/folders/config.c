@@ -129,20 +129,16 @@ struct settings_change {
 
 static bool is_line_of(struct slice line, const char *name)
 {
-    const char *equals = memchr(line.data, '=', line.len);
-    line.len = equals == NULL ? line.len : (size_t)(equals - line.data);
-    return slice_is(line_trim(line), name);
+    return slice_is(line_trim(line_take(&line, '=')), name);
 }
 
 /* Returns the first value that begins so, or an empty one. */
 static struct slice find_value(struct slice text, const char *name, const char *beginning)
 {
     for (struct text_lines l = lines_of(text); lines_next(&l);) {
-        const char *equals = memchr(l.line.data, '=', l.line.len);
-        const size_t at = equals == NULL ? l.line.len : (size_t)(equals + 1 - l.line.data);
-        const struct slice value = line_trim(line_from(l.line, at));
-        if (is_line_of(l.line, name) && line_begins(value, beginning)) {
-            return value;
+        struct slice value = l.line;
+        if (is_line_of(line_take(&value, '='), name) && line_begins(line_trim(value), beginning)) {
+            return line_trim(value);
         }
     }
     return SLICE_LIT("");
