@@ -2,6 +2,7 @@
 
 #include "base/json/json_codec.h"
 #include "base/json/json_members.h"
+#include "base/scan.h"
 #include "models/model_call.h"
 #include "models/provider_terms.h"
 
@@ -260,11 +261,6 @@ void generate_json_put_logprobs(struct json_writer *w, const void *logprobs)
     json_end_array(w);
 }
 
-static unsigned hex_value(char digit)
-{
-    return (unsigned)(digit <= '9' ? digit - '0' : digit - 'a' + 10) & 0xFU;
-}
-
 enum shoal_err generate_json_parse_logprobs(struct json_value list, struct arena *arena,
                                             struct token_logprobs *out)
 {
@@ -286,7 +282,7 @@ enum shoal_err generate_json_parse_logprobs(struct json_value list, struct arena
         char *bytes = arena_alloc(arena, hex.len / 2 + 1);
         TRY_ALLOC(bytes);
         for (size_t k = 0; k < hex.len / 2; k++) {
-            bytes[k] = (char)(hex_value(hex.data[2 * k]) << 4 | hex_value(hex.data[2 * k + 1]));
+            bytes[k] = (char)(hex_value(hex.data[2 * k]) * 16 + hex_value(hex.data[2 * k + 1]));
         }
         all[i] = (struct token_logprob){ slice_make(bytes, hex.len / 2), (float)logprob };
     }

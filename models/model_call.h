@@ -116,7 +116,8 @@ enum generate_extra {
 /* The receiver of the text. Its functions run on the thread that calls model_router_generate. */
 struct generate_listener {
     bool (*piece)(void *arg, struct slice text); /* Returning false cancels the generation. */
-    /* Runs at least once a second, also while no piece comes. Returning true cancels it, too. */
+    /* Runs at least once a second, also while no piece comes. Returning true cancels it, too.
+     * Only a direct call of provider_generate may leave it NULL. */
     bool (*is_gone)(void *arg);
     void *arg;
     /* These are like `piece`, and may be NULL unless the request has tools or asks for logprobs.

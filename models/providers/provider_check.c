@@ -130,17 +130,11 @@ static bool take_call(void *arg, const struct tool_call_delta *delta)
     return tool_calls_add(&run->calls, delta, &run->arena) == SHOAL_OK;
 }
 
-static bool is_never_gone(void *arg)
-{
-    (void)arg;
-    return false;
-}
-
 static enum shoal_err generate(struct check_run *run, const struct generator_request *request)
 {
-    const struct generate_listener listener = {
-        .piece = take_piece, .call = take_call, .is_gone = is_never_gone, .arg = run
-    };
+    const struct generate_listener listener = { .piece = take_piece,
+                                                .call = take_call,
+                                                .arg = run };
     struct provider_call call = begin_call(run);
     buf_reset(&run->text);
     run->pieces = 0;

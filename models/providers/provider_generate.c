@@ -133,19 +133,13 @@ static bool take_no_piece(void *arg, struct slice text)
     return false;
 }
 
-static bool is_never_gone(void *arg)
-{
-    (void)arg;
-    return false;
-}
-
 static bool refuses_a_greeting(struct provider_call *call)
 {
     const struct chat_message hello = { .role = SLICE_LIT("user"), .content = SLICE_LIT("Hello") };
     const struct generator_request request = { .messages = &hello,
                                                .messages_len = 1,
                                                .max_tokens = 1 };
-    const struct generate_listener listener = { .piece = take_no_piece, .is_gone = is_never_gone };
+    const struct generate_listener listener = { .piece = take_no_piece };
     struct generate_stats stats = { .prompt_tokens = 0 };
     struct provider_call probe = *call;
     const enum shoal_err rc = generate(&probe, &request, &listener, &stats, NULL);

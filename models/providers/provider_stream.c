@@ -464,7 +464,7 @@ bool provider_stream_is_gone(void *arg)
     if (s->is_left) {
         return clock_mono_ns(provider__clock(s->call->provider)) >= s->drain_until_ns;
     }
-    if (s->listener->is_gone(s->listener->arg)) {
+    if (s->listener->is_gone != NULL && s->listener->is_gone(s->listener->arg)) {
         (void)leave(s, "canceled");
         s->drain_until_ns = 0;
     }

@@ -188,11 +188,7 @@ enum shoal_err model_alias_check(const struct model_alias *alias, struct errbuf 
 /* Ollama's clients add a tag to every name. */
 const struct catalog_record *model_alias_find(const struct catalog_map *m, struct slice name)
 {
-    const struct slice tag = SLICE_LIT(":latest");
-    if (name.len > tag.len &&
-        slice_equal(slice_make(name.data + name.len - tag.len, tag.len), tag)) {
-        name.len -= tag.len;
-    }
+    name = model_name_untagged(name);
     return m == NULL || name.len == 0 ? NULL : catalog_records_find(m, MODEL_ALIAS_KIND, name);
 }
 

@@ -39,14 +39,17 @@ enum shoal_err model_price_parse(const struct catalog_record *record, struct mod
     return SHOAL_OK;
 }
 
+struct slice model_name_untagged(struct slice name)
+{
+    const struct slice tag = SLICE_LIT(":latest");
+    const bool has_tag = name.len > tag.len &&
+                         slice_equal(slice_make(name.data + name.len - tag.len, tag.len), tag);
+    return slice_make(name.data, name.len - (has_tag ? tag.len : 0));
+}
+
 static struct slice bare_name(const char *name)
 {
-    static const char latest[] = ":latest";
-    const size_t tag = sizeof(latest) - 1;
-    size_t end = strcspn(name, "@");
-    if (end > tag && memcmp(name + end - tag, latest, tag) == 0) {
-        end -= tag;
-    }
+    const size_t end = model_name_untagged(slice_make(name, strcspn(name, "@"))).len;
     const char *slash = memrchr(name, '/', end);
     const size_t begin = slash == NULL ? 0 : (size_t)(slash + 1 - name);
     return slice_make(name + begin, end - begin);

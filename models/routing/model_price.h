@@ -33,6 +33,8 @@ SHOAL_MUST_CHECK enum shoal_err model_price_find(const struct catalog_map *m, co
 uint64_t model_price_cost(const struct model_price *price, uint64_t input, uint64_t cached,
                           uint64_t output);
 
+/* Returns the name without the tag that Ollama's clients add. */
+struct slice model_name_untagged(struct slice name);
 /* Returns whether two names mean one model, wherever it runs: case, the owner, ":latest" and
  * "@PROVIDER" do not count. */
 bool model_names_match(const char *a, const char *b);

@@ -75,21 +75,11 @@ const struct placement_policy *model_router__policy(struct model_router *router)
     return policy;
 }
 
-const struct clock *model_router__clock(const struct model_router *router)
-{
-    return router->registry->clock;
-}
-
 void model_router_set_policy(struct model_router *router, const struct placement_policy *policy)
 {
     mutex_lock(&router->registry->mutex);
     scheduler_set_policy(router->registry->scheduler, policy);
     mutex_unlock(&router->registry->mutex);
-}
-
-uint64_t model_router__secret(const struct model_router *router)
-{
-    return router->registry->secret;
 }
 
 enum shoal_err model_router_schedule(struct model_router *router,

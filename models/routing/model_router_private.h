@@ -163,10 +163,6 @@ SHOAL_MUST_CHECK enum shoal_err model_router__run(struct model_router *router,
 SHOAL_MUST_CHECK enum shoal_err model_router__run_model(struct model_router *router,
                                                         const struct model_call *call,
                                                         struct errbuf *why);
-const struct clock *model_router__clock(const struct model_router *router);
-
-/* Returns the key of the hashes of prompts (scheduler_prefix.h). */
-uint64_t model_router__secret(const struct model_router *router);
 /* Tells the scheduler that the prompt has been read. */
 void model_route__first_token(struct model_route *route);
 

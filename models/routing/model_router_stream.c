@@ -7,6 +7,7 @@
 #include "models/generate_json.h"
 #include "models/providers/provider_private.h"
 #include "models/routing/model_router_private.h"
+#include "models/routing/model_router_registry.h"
 
 #include <stdio.h>
 
@@ -317,12 +318,12 @@ enum shoal_err model_router_generate(struct model_router *router,
                                      const struct generate_listener *listener,
                                      struct generate_stats *stats, struct errbuf *why)
 {
-    const struct clock *clock = model_router__clock(router);
+    const struct clock *clock = router->registry->clock;
     struct generation_stream s = {
         .request = request, .listener = listener, .stats = stats, .begun_ns = clock_mono_ns(clock)
     };
     struct prompt_digest prompt;
-    digest_prompt(model_router__secret(router), request->chat, &prompt);
+    digest_prompt(router->registry->secret, request->chat, &prompt);
     const uint32_t version = generate_json_version(request->chat);
     const struct model_call call = { .wanted = { .kind = MODEL_GENERATOR,
                                                  .prompt = &prompt,

@@ -10,7 +10,7 @@
 #include <string.h>
 #include <strings.h>
 
-#define REST_NS (60 * SCHEDULER_NS_PER_S)
+#define REST_NS (60 * NS_PER_S)
 
 enum shoal_err scheduler_new(uint32_t seed, struct scheduler **out)
 {
@@ -256,7 +256,7 @@ bool scheduler_choose(const struct scheduler *s, const struct placement_request 
 
 static uint64_t after(uint64_t ns, double seconds)
 {
-    return ns + (uint64_t)(fmin(seconds, 1e6) * SCHEDULER_NS_PER_S);
+    return ns + (uint64_t)(fmin(seconds, 1e6) * NS_PER_S);
 }
 
 void scheduler_begin(struct scheduler *s, const struct placement_request *request, uint64_t workers,

@@ -16,15 +16,15 @@
 #include <math.h>
 #include <string.h>
 
-#define STEP_NS (SCHEDULER_NS_PER_S / 2)
+#define STEP_NS (NS_PER_S / 2)
 /* A move costs the chats at that worker their cache, so it must not follow chance. The demand for a
  * model that was idle is first taken over the shorter time, so that it gets its copies soon. */
 #define DEMAND_FADE_S 15.0
 #define FIRST_WINDOW_S 5.0
 #define PEAK_FADE_S 30.0
 /* A copy is in use for so long after a request, and a new one is not moved for so long. */
-#define IN_USE_NS (30 * SCHEDULER_NS_PER_S)
-#define SETTLE_NS (10 * SCHEDULER_NS_PER_S)
+#define IN_USE_NS (30 * NS_PER_S)
+#define SETTLE_NS (10 * NS_PER_S)
 #define LOAD_TARGET 0.4
 /* A model gives a copy up only if its load then stays below this part of the other's. The gap keeps
  * a copy from going back and forth. */
@@ -413,8 +413,7 @@ void scheduler_step(struct scheduler *s, uint64_t live, uint64_t now_ns)
         return;
     }
 
-    const double passed_s = fmin((double)(now_ns - s->stepped_ns) / SCHEDULER_NS_PER_S,
-                                 DEMAND_FADE_S);
+    const double passed_s = fmin((double)(now_ns - s->stepped_ns) / NS_PER_S, DEMAND_FADE_S);
     const double kept = exp(-passed_s / DEMAND_FADE_S);
     s->stepped_ns = now_ns;
     for (struct model_demand *d = s->demands; d < s->demands + SCHEDULER_DEMANDS_MAX; d++) {

@@ -96,7 +96,7 @@ static struct worker_queue own_queue(const struct scheduler_worker *w, uint64_t 
     }
     /* A worker that is late is expected to be as late again, so one that hangs gets no more. */
     const double unread_s = scheduler__unread_s(w);
-    const double left_s = ((double)w->read_until_ns - (double)now_ns) / SCHEDULER_NS_PER_S;
+    const double left_s = ((double)w->read_until_ns - (double)now_ns) / NS_PER_S;
     q.backlog_s = unread_s > 0 ? fmax(fabs(left_s), unread_s / 4) : 0;
     return q;
 }

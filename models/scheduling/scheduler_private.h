@@ -2,9 +2,9 @@
 #ifndef SHOAL_MODELS_SCHEDULING_SCHEDULER_PRIVATE_H
 #define SHOAL_MODELS_SCHEDULING_SCHEDULER_PRIVATE_H
 
+#include "base/clock.h"
 #include "models/scheduling/scheduler.h"
 
-#define SCHEDULER_NS_PER_S UINT64_C(1000000000)
 #define SCHEDULER_DEMANDS_MAX 64
 
 /* What the scheduler knows of one model at one worker. */

@@ -2,19 +2,11 @@
 
 #include "base/scope.h"
 #include "models/routing/alias_plan.h"
+#include "models/routing/model_price.h"
 #include "rag/parts.h"
 #include "rag/service/documents/source_reads.h"
 #include "rag/service/inference/models.h"
 #include "server/gateway/gateway_sleep.h"
-
-/* Returns the name without the tag that Ollama's clients add. */
-static struct slice untagged(struct slice name)
-{
-    const struct slice tag = SLICE_LIT(":latest");
-    const bool has_tag = name.len > tag.len &&
-                         slice_equal(slice_make(name.data + name.len - tag.len, tag.len), tag);
-    return slice_make(name.data, name.len - (has_tag ? tag.len : 0));
-}
 
 /* Returns a reference to the caller's collection that the name may mean, or NULL. A tag must not
  * lead a question past a collection that is local_only or has zones. */
@@ -25,8 +17,9 @@ static struct collection *collection_named(struct call *call, struct slice name)
         caller_collection(call->caller, call->gateway, name, &c, NULL) == SHOAL_OK) {
         return TAKE(c);
     }
-    if (untagged(name).len < name.len &&
-        caller_collection(call->caller, call->gateway, untagged(name), &c, NULL) == SHOAL_OK &&
+    if (model_name_untagged(name).len < name.len &&
+        caller_collection(call->caller, call->gateway, model_name_untagged(name), &c, NULL) ==
+            SHOAL_OK &&
         (c->local_only || c->zones.is_limited)) {
         return TAKE(c);
     }
@@ -78,7 +71,7 @@ enum shoal_err chat_target_find(struct call *call, const struct chat_request *re
     struct served_model *model = arena_alloc(call->arena, sizeof(*model));
     TRY_ALLOC(model);
     out->model = model;
-    TRY(check_zones(call, untagged(name)));
+    TRY(check_zones(call, model_name_untagged(name)));
     /* A collection that cannot wake must not be taken for a provider's model of its name. */
     if (caller_covers(call->caller, name)) {
         TRY(gateway_wake(gateway_parts(call->gateway), name, GATEWAY_READS, call->ctx.deadline_ns,
