@@ -1,5 +1,6 @@
 #include "slm/chat.h"
 
+#include "base/json/json_literal.h"
 #include "slm/chat/conversation.h"
 #include "slm/schema/schema.h"
 
@@ -96,14 +97,8 @@ static enum shoal_err narrow_tool(struct planner *p, size_t at, struct json_writ
     const bool is_kept = !p->chat->template.has_tagged_arguments ||
                          (!tool->is_strict && narrowed.has_names);
     p->needs_generic = p->needs_generic || !is_kept || rules_would_collide(&p->conversation, at);
-    json_begin_object(w);
-    json_member_str(w, "type", "function");
-    json_key(w, "function");
-    json_begin_object(w);
-    json_member_string(w, "name", tool->name);
-    json_member_raw(w, "parameters", narrowed.json);
-    json_end_object(w);
-    json_end_object(w);
+    JSON_PUT(w, KV("type", "function"),
+             KV_OBJECT("function", KV("name", tool->name), KV_RAW("parameters", narrowed.json)));
     return SHOAL_OK;
 }
 

@@ -419,13 +419,7 @@ static enum shoal_err list_add(const struct embedder *e, struct token_list *list
         }
         each->tokens = (uint32_t)max;
     }
-    rc = ARRAY_RESERVE(NULL, list->tokens, list->len, &list->cap, each->tokens);
-    if (rc != SHOAL_OK) {
-        goto done;
-    }
-    memcpy(list->tokens + list->len, tokens, each->tokens * sizeof(*tokens));
-    list->len += each->tokens;
-done:
+    rc = ARRAY_SPLICE(NULL, list->tokens, list->len, &list->cap, list->len, tokens, each->tokens);
     mem_free(tokens);
     return rc;
 }

@@ -304,8 +304,3 @@ void sequence__sample(struct sequence *s, const float *logits, uint64_t now_ns)
         end(s, FINISH_FAILED, rc);
     }
 }
-
-void sequence__advance(struct sequence *s, struct llama_context *ctx, int32_t row, uint64_t now_ns)
-{
-    sequence__sample(s, llama_get_logits_ith(ctx, row), now_ns);
-}

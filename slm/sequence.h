@@ -69,9 +69,7 @@ void sequence__free(struct sequence *s); /* NULL is fine */
 void sequence__admit(struct sequence *s, const struct model *model, uint64_t now_ns);
 /* Ends it when the generator is closing, nobody wants it any more or its deadline passed. */
 void sequence__check(struct sequence *s, bool closing, uint64_t now_ns);
-/* Samples the next token from this row of the computed batch, hands out text, and may end. */
-void sequence__advance(struct sequence *s, struct llama_context *ctx, int32_t row, uint64_t now_ns);
-/* The same with the logits of all tokens. */
+/* Samples the next token from the logits of all tokens, hands out text, and may end. */
 void sequence__sample(struct sequence *s, const float *logits, uint64_t now_ns);
 void sequence__fail(struct sequence *s, enum shoal_err rc, const char *why);
 /* Calls on_end with how it ended; it must have. The last call before sequence__free. */

@@ -166,7 +166,8 @@ static void advance_writing(struct slot *slot, uint64_t now_ns)
     uint32_t accepted = 0;
     for (;; accepted++) {
         slot->past++;
-        sequence__advance(s, decoder->context.ctx, slot->row + (int32_t)accepted, now_ns);
+        sequence__sample(
+            s, llama_get_logits_ith(decoder->context.ctx, slot->row + (int32_t)accepted), now_ns);
         if (s->ended) {
             break;
         }

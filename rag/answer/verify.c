@@ -80,10 +80,7 @@ static size_t read_mark(struct slice text, size_t passages_len, uint64_t *cited)
 /* Returns the length of the code that the text begins with, or of backticks that nothing closes. */
 static size_t code_len(struct slice text)
 {
-    size_t ticks = 0;
-    while (ticks < text.len && text.data[ticks] == '`') {
-        ticks++;
-    }
+    const size_t ticks = line_run(text);
     const char *end = memmem(text.data + ticks, text.len - ticks, text.data, ticks);
     return end == NULL ? ticks : (size_t)(end - text.data) + ticks;
 }

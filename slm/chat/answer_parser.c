@@ -5,6 +5,7 @@
 #include "base/json/json.h"
 #include "base/json/json_members.h"
 #include "base/mem.h"
+#include "base/scan.h"
 #include "slm/text_stream.h"
 
 #define ANSWER_BYTES_MAX (16u << 20)
@@ -72,16 +73,10 @@ static bool begins_with(struct slice text, struct slice part)
     return text.len >= part.len && slice_equal(slice_make(text.data, part.len), part);
 }
 
-static struct slice behind(struct slice text, size_t len)
-{
-    return len == text.len ? slice_make(NULL, 0) : slice_make(text.data + len, text.len - len);
-}
-
 static struct slice without_leading_blanks(struct slice text)
 {
-    while (text.len > 0 &&
-           (text.data[0] == ' ' || (text.data[0] >= '\t' && text.data[0] <= '\r'))) {
-        text = behind(text, 1);
+    while (text.len > 0 && char_is_space(text.data[0])) {
+        text = line_from(text, 1);
     }
     return text;
 }
@@ -121,7 +116,7 @@ static bool take_calls(struct answer_parser *p, const struct parsed_answer *pars
             buf_reset(&p->arguments);
             p->calls_len++;
         }
-        const struct slice more = behind(arguments, p->arguments.len);
+        const struct slice more = line_from(arguments, p->arguments.len);
         if (more.len > 0) {
             p->deltas[out->deltas_len++] = (struct tool_call_delta){
                 .index = (uint32_t)i,
@@ -143,7 +138,7 @@ static bool take_calls(struct answer_parser *p, const struct parsed_answer *pars
 static bool take_text(struct answer_parser *p, struct slice text, enum answer_state state)
 {
     while (text.len > 0 && text.data[0] == '\n') {
-        text = behind(text, 1);
+        text = line_from(text, 1);
     }
     if (without_leading_blanks(text).len == 0 && p->text.len == 0 &&
         (state == ANSWER_GOES_ON || p->calls_len > 0)) {
@@ -152,7 +147,7 @@ static bool take_text(struct answer_parser *p, struct slice text, enum answer_st
     if (!begins_with(text, buf_slice(&p->text))) {
         return begins_with(buf_slice(&p->text), text); /* It has dropped blanks at the end. */
     }
-    (void)buf_append_slice(&p->text, behind(text, p->text.len));
+    (void)buf_append_slice(&p->text, line_from(text, p->text.len));
     return true;
 }
 
@@ -161,12 +156,12 @@ static bool take_text(struct answer_parser *p, struct slice text, enum answer_st
 static bool take_rest(struct answer_parser *p, bool takes_any)
 {
     const struct text_list triggers = llama_common__facts(p->layout)->triggers;
-    const struct slice raw = without_leading_blanks(behind(buf_slice(&p->raw), p->opening_len));
+    const struct slice raw = without_leading_blanks(line_from(buf_slice(&p->raw), p->opening_len));
     const struct slice known = without_leading_blanks(buf_slice(&p->text));
     if (p->calls_len > 0 || p->has_thought || !begins_with(raw, known)) {
         return false;
     }
-    const struct slice rest = behind(raw, known.len);
+    const struct slice rest = line_from(raw, known.len);
     for (size_t i = 0; i < triggers.len && rest.len > 0; i++) {
         if (memmem(rest.data, rest.len, triggers.list[i].data, triggers.list[i].len) != NULL) {
             return false;
@@ -214,7 +209,7 @@ enum shoal_err answer_parser__push(struct answer_parser *p, struct slice bytes,
     if (rc == SHOAL_OK) {
         rc = parse(p, state, out, why);
     }
-    out->text = behind(buf_slice(&p->text), text_before);
+    out->text = line_from(buf_slice(&p->text), text_before);
     out->has_calls = p->calls_len > 0;
     return rc;
 }

@@ -1,5 +1,6 @@
 #include "slm/schema/schema.h"
 
+#include "base/json/json_body.h"
 #include "base/json/json_members.h"
 #include "base/mem.h"
 #include "slm/schema/schema_node.h"
@@ -148,15 +149,13 @@ static void put_scalar(struct json_writer *w, const struct schema_node *node)
 static void put_object(struct json_writer *w, const struct schema_node *node)
 {
     json_member_str(w, "type", "object");
-    json_key(w, "properties");
-    json_begin_object(w);
+    json_open_object(w, "properties");
     for (size_t i = 0; i < node->len; i++) {
         json_key_slice(w, node->members[i].name);
         put_reference(w, node->members[i].node);
     }
     json_end_object(w);
-    json_key(w, "required");
-    json_begin_array(w);
+    json_open_array(w, "required");
     for (size_t i = 0; i < node->len; i++) {
         if (node->members[i].is_required) {
             json_put_string(w, node->members[i].name);
@@ -167,8 +166,7 @@ static void put_object(struct json_writer *w, const struct schema_node *node)
 
 static void put_list(struct json_writer *w, const char *keyword, const struct schema_node *node)
 {
-    json_key(w, keyword);
-    json_begin_array(w);
+    json_open_array(w, keyword);
     for (size_t i = 0; i < node->len; i++) {
         if (node->kind == SCHEMA_VALUES) {
             json_put_value(w, node->members[i].value);
@@ -222,8 +220,7 @@ static void print_nodes(struct schema_compiler *c, const struct schema_node *roo
     json_writer_init(&w, &json);
     json_begin_object(&w);
     put_keywords(&w, root);
-    json_key(&w, "$defs");
-    json_begin_object(&w);
+    json_open_object(&w, "$defs");
     for (const struct schema_node *node = list; node != NULL; node = node->next) {
         if (node->kind != SCHEMA_SCALAR && node->kind != SCHEMA_ANY) {
             json_key_slice(&w, slice_decimal(node->id, room));
