@@ -1,6 +1,8 @@
 #include "client/cli/display/hit_display.h"
 
+#include "base/array.h"
 #include "base/scan.h"
+#include "base/scope.h"
 #include "client/cli/core/reply.h"
 #include "client/cli/display/cite.h"
 #include "client/cli/display/table_display.h"
@@ -157,21 +159,24 @@ static bool begins_hump(struct slice word, size_t at)
     return isupper(c[0]) && (!isupper(c[-1]) || (at + 1 < word.len && islower(c[1])));
 }
 
+struct mark_list {
+    struct display_range *list;
+    size_t len, cap;
+};
+
 /* Appends the ranges of those parts of a name in camel case that are keywords. */
 static enum shoal_err mark_humps(struct slice word, size_t offset, const struct words *keywords,
-                                 struct arena *arena, struct buf *marks)
+                                 struct arena *arena, struct mark_list *marks)
 {
     for (size_t begin = 0, end = 1; end <= word.len; end++) {
         struct words hump;
         if (end < word.len ? !begins_hump(word, end) : begin == 0) {
             continue;
         }
-        if (words_of(slice_make(word.data + begin, end - begin), arena, &hump) != SHOAL_OK) {
-            return SHOAL_ENOMEM;
-        }
+        TRY(words_of(slice_make(word.data + begin, end - begin), arena, &hump));
         if (hump.len == 1 && words_has(keywords, hump.list[0].stem)) {
             const struct display_range mark = { offset + begin, offset + end };
-            (void)buf_append(marks, &mark, sizeof(mark));
+            TRY(ARRAY_PUSH(arena, marks->list, marks->len, &marks->cap, mark));
         }
         begin = end;
     }
@@ -184,28 +189,19 @@ static enum shoal_err display_mark(struct display_text *t, const struct words *k
                                    struct arena *arena)
 {
     struct words words = { .len = 0 };
-    struct buf marks;
-    buf_init(&marks, arena->max);
-    enum shoal_err rc = t->text.len == 0 ? SHOAL_OK : words_of(t->text, arena, &words);
-    for (size_t i = 0; rc == SHOAL_OK && i < words.len; i++) {
+    struct mark_list marks = { .len = 0 };
+    TRY(t->text.len == 0 ? SHOAL_OK : words_of(t->text, arena, &words));
+    for (size_t i = 0; i < words.len; i++) {
         const struct word *w = &words.list[i];
-        if (words_has(keywords, w->stem)) {
-            (void)buf_append(&marks, &(struct display_range){ w->begin, w->end },
-                             sizeof(*t->marks));
-        } else {
-            rc = mark_humps(slice_make(t->text.data + w->begin, w->end - w->begin), w->begin,
-                            keywords, arena, &marks);
-        }
+        const struct display_range whole = { w->begin, w->end };
+        TRY(words_has(keywords, w->stem)
+                ? ARRAY_PUSH(arena, marks.list, marks.len, &marks.cap, whole)
+                : mark_humps(slice_make(t->text.data + w->begin, w->end - w->begin), w->begin,
+                             keywords, arena, &marks));
     }
-    rc = rc == SHOAL_OK ? marks.failed : rc;
-    if (rc == SHOAL_OK && marks.len > 0) {
-        void *kept = arena_alloc(arena, marks.len);
-        rc = kept == NULL ? SHOAL_ENOMEM : SHOAL_OK;
-        t->marks = kept == NULL ? NULL : memcpy(kept, marks.data, marks.len);
-        t->marks_len = kept == NULL ? 0 : marks.len / sizeof(*t->marks);
-    }
-    buf_release(&marks);
-    return rc;
+    t->marks = marks.list;
+    t->marks_len = marks.len;
+    return SHOAL_OK;
 }
 
 /* --- printing --------------------------------------------------------------------------------- */

@@ -1,7 +1,8 @@
-#include "client/cli/folders/folder_earlier.h"
-
+/* Earlier indexes: before there was one server for all folders, each had a server's directory of
+ * its own. That was named by the folder, and by a digest of its path and the patterns. */
 #include "base/mem.h"
 #include "client/cli/core/request.h"
+#include "client/cli/folders/folder_index.h"
 #include "sync/address.h"
 
 #include <ctype.h>

@@ -1,7 +1,6 @@
 #include "client/cli/folders/folder_index.h"
 
 #include "client/cli/core/reply.h"
-#include "client/cli/folders/folder_earlier.h"
 #include "client/cli/folders/folder_settings.h"
 #include "client/cli/folders/folder_token.h"
 #include "sync/address.h"

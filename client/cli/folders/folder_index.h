@@ -69,4 +69,14 @@ void folder_put_escaped(struct json_writer *w, struct slice path);
 /* Writes the members "paths", "include" and "exclude". */
 void folder_files_put(struct json_writer *w, const struct folder_files *files, bool escapes);
 
+/* Finds out which files the earlier index (folder_earlier.c) in index->dir has. If that fails, its
+ * path is that directory. SHOAL_ENOTFOUND: it is no index. SHOAL_ENOMEM. */
+SHOAL_MUST_CHECK enum shoal_err folder_earlier_load(const struct folder_indexes *all,
+                                                    struct folder_index *index);
+/* Restores the collection from the index unless it exists, which is one atomic step. Then removes
+ * the index unless it is in use. So it can be repeated after a kill at any point. */
+SHOAL_MUST_CHECK enum shoal_err folder_earlier_move(const struct folder_indexes *all,
+                                                    const struct folder_index *index,
+                                                    const char *collection, struct errbuf *why);
+
 #endif
