@@ -329,9 +329,9 @@ static enum shoal_err commit(const struct installation *in, struct listed_model 
     const struct disk *disk = disk_shared();
     char path[DISK_PATH_MAX];
     TRY(store_path(in->config->dir, model->name, ".gguf", path, in->why));
-    const enum shoal_err rc = disk->rename(disk->arg, model->path, path, in->why);
+    TRY(disk->rename(disk->arg, model->path, path, in->why));
     memcpy(model->path, path, sizeof(path));
-    return rc == SHOAL_OK ? store_add(in->config->dir, model, in->why) : rc;
+    return store_add(in->config->dir, model, in->why);
 }
 
 /* Empties the stage of what a killed installation has left. Closing *lock gives the stage up. */
