@@ -544,8 +544,9 @@ enum shoal_err shard__build_run(void *arg, const struct generation *from,
     struct shard *s = arg;
     struct segment_job b = { .s = s, .from = from, .plan = *plan, .options = *options };
     const struct segment_view *sources = plan->len == 0 ? NULL : &from->segments[plan->first];
+    b.options.index_kb = plan->defers ? BUILD_KB_PAUSED : options->index_kb;
     for (uint32_t i = 0; i < from->schema.spaces_len; i++) {
-        b.options.spaces[i] = build_space_options(options, sources, plan->len, i);
+        b.options.spaces[i] = build_space_options(&b.options, sources, plan->len, i);
     }
     const uint64_t begun_ns = now_ns(&b);
     enum shoal_err rc = make_segment(&b, why);

@@ -111,3 +111,20 @@ enum build_fit build_fit_of(const struct generation *g, size_t segment,
     }
     return worst;
 }
+
+bool build_lacks_index(const struct generation *g, size_t segment,
+                       const struct shard_options *options)
+{
+    const struct segment *s = g->segments[segment].segment;
+    const struct segment_manifest *m = segment_info(s);
+    bool wants = false;
+    for (uint32_t i = 0; i < m->spaces_len && options->index_kb != BUILD_KB_PAUSED; i++) {
+        const struct segment_space *space = &m->spaces[i];
+        if (space->kind != VECTOR_SPARSE && has_index(s, space->number)) {
+            return false;
+        }
+        wants |= !segment_space_is_plain(space) &&
+                 options->spaces[space->number].index != INDEX_FLAT;
+    }
+    return wants;
+}

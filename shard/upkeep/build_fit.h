@@ -31,6 +31,10 @@ enum build_fit {
 enum build_fit build_fit_of(const struct generation *g, size_t segment,
                             const struct shard_options *options);
 
+/* Whether a segment should have an index, and has none in any space. */
+bool build_lacks_index(const struct generation *g, size_t segment,
+                       const struct shard_options *options);
+
 /* Adapts the options to the generation: when graphs are wanted for tenants only and no field names
  * tenants, all rows are taken as one tenant, and get a graph. */
 void build_options_fit(struct shard_options *options, const struct generation *g);

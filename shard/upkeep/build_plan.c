@@ -351,6 +351,7 @@ struct build_plan build_plan_seal(const struct generation *g, const struct build
     assert(rules->seal_rows >= 1 && rules->few_rows >= 1 && rules->rows_max >= 1);
     struct build_plan plan = { .kind = BUILD_NOTHING };
     (void)choose_seal(g, rules, &plan);
+    plan.defers = rules->defers;
     return plan;
 }
 
@@ -394,6 +395,46 @@ static bool choose_by(choose_fn *choose, const struct generation *g,
            choose(g, rules, (struct segment_span){ line, in.end }, out);
 }
 
+/* Whether a run that is indexed takes in its neighbour. During a load a large one would be built
+ * again and again. */
+static bool takes_in(const struct generation *g, const struct build_rules *rules,
+                     const struct segment_run *run, size_t neighbour)
+{
+    const struct segment_view *v = &g->segments[neighbour];
+    const uint64_t most = rules->loading                ? run->rows / BUILD_TIDY_TIMES
+                          : build_has_lists(v->segment) ? run->rows * BUILD_TIDY_TIMES
+                                                        : run->rows;
+    return run->rows + v->live <= rules->rows_max &&
+           (v->live <= most || build_lacks_index(g, neighbour, rules->options));
+}
+
+/* The merge that indexes the first segments which lack an index. Until it may begin, others keep
+ * those segments few. */
+static bool choose_indexing(const struct generation *g, const struct build_rules *rules,
+                            struct segment_span in, struct build_plan *out)
+{
+    struct segment_run run = { .first = in.begin };
+    while (run.first < in.end && !build_lacks_index(g, run.first, rules->options)) {
+        run.first++;
+    }
+    if (run.first == in.end) {
+        return false;
+    }
+    if (rules->defers && choose_tier(g, rules, (struct segment_span){ run.first, in.end }, out)) {
+        out->defers = true;
+        return true;
+    }
+    do {
+        run_extend(&run, g);
+    } while (run.first + run.len < in.end && takes_in(g, rules, &run, run.first + run.len));
+    for (; run.first > in.begin && takes_in(g, rules, &run, run.first - 1); run.len++) {
+        run.rows += g->segments[--run.first].live;
+    }
+    *out = merge_of(g, run.first, run.len);
+    out->may_wait = rules->defers;
+    return true;
+}
+
 static struct build_plan choose_merge(const struct generation *g, const struct build_rules *rules,
                                       struct segment_span in)
 {
@@ -401,6 +442,7 @@ static struct build_plan choose_merge(const struct generation *g, const struct b
     struct build_plan tidying = plan;
     if ((rules->short_of_room && choose_freeing(g, rules, in, &plan)) ||
         (rules->merge_all && choose_by(choose_all, g, rules, in, &plan)) ||
+        (!rules->short_of_room && choose_indexing(g, rules, in, &plan)) ||
         choose_rewrite(g, rules, in, &plan)) {
         return plan;
     }
@@ -423,7 +465,7 @@ static struct build_plan with_urgency(const struct generation *g, const struct b
 {
     const bool keeps_tidy = rules->searched && build_keeps_tidy(g, rules->options->pace_rows);
     plan.is_long = is_long(g, rules, &plan);
-    plan.may_wait = plan.tidies && (plan.is_long || !keeps_tidy);
+    plan.may_wait |= plan.tidies && (plan.is_long || !keeps_tidy);
     return plan;
 }
 
@@ -444,6 +486,7 @@ struct build_plan build_plan_behind(const struct generation *g, const struct bui
     if (!rules->short_of_room && !choose_by(choose_tier, g, &cut, in, &plan)) {
         (void)choose_by(choose_tidying, g, &cut, in, &plan);
     }
+    plan.defers = rules->defers;
     return with_urgency(g, rules, plan);
 }
 

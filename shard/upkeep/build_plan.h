@@ -17,6 +17,10 @@
  * merged by levels: sizes that lie 8 times apart in a shard that is searched, and 16 times in
  * another. A row is written once for each level at most.
  *
+ * A load that nobody searches builds once. Its rows are sealed and merged without an index, and all
+ * of them are then indexed by one merge, which takes in the segments that a tidying would. Rows
+ * that came while indexing was paused are indexed in the same way.
+ *
  * A merge of over build_rules.short_rows is long. While rows are loaded, a long tidying comes after
  * all other work. Afterwards it comes first, as it saves the merges of its parts.
  *
@@ -53,6 +57,7 @@ struct build_rules {
     uint64_t erase_below; /* segments with lower ids are to have no dead rows */
     bool loading;         /* rows have poured in lately */
     bool searched;        /* the segments were searched lately */
+    bool defers;          /* new rows get no index yet */
     bool merge_all;       /* leave as few segments as possible, and no dead rows */
     bool short_of_room;   /* the disk is full: drop dead rows first */
     const struct shard_options *options; /* how segments should be built */
@@ -71,7 +76,8 @@ struct build_plan {
     size_t first, len;           /* BUILD_MERGE, BUILD_RECODE: the segments that it replaces */
     bool frees;                  /* BUILD_MERGE of one segment to free the room of its dead rows */
     bool tidies;                 /* BUILD_MERGE that only makes searches faster */
-    bool may_wait;               /* a tidying that the builder puts off while rows pour in */
+    bool may_wait;               /* a merge that the builder puts off while rows pour in */
+    bool defers;                 /* rows that have no index get none */
     bool is_long;                /* it is no sealing, and has over short_rows */
 };
 

@@ -171,8 +171,13 @@ static void note_intent(struct build_lane *lane, const struct build_intent *in)
     if (lane->number != BUILDER_SEALS) {
         (void)set_claim(lane, lane->building || plan->is_long ? plan : NULL);
     } else if (plan->row_end >= b->load_row + in->options.seal_rows) {
+        const uint64_t now_ns = clock_mono_ns(b->config.clock);
+        if (now_ns >= b->loaded_ns || atomic_load(&b->searched_ns) > b->unsearched_ns) {
+            b->unsearched_row = plan->row_begin;
+            b->unsearched_ns = now_ns;
+        }
         b->load_row = plan->row_end;
-        b->loaded_ns = clock_mono_ns(b->config.clock) + LOADING_NS;
+        b->loaded_ns = now_ns + LOADING_NS;
     }
     if (plan->is_long && plan->first + plan->len + 1 < in->g->segments_len) {
         wake_locked(&b->lanes[BUILDER_BEHIND], true);

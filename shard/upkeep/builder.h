@@ -18,6 +18,9 @@
  * So while rows pour in it is put off, a second at a time, unless the shard is searched and small.
  * A long one is always put off until the load has rested for three seconds.
  *
+ * Deferring. Once a load has lasted some sealings without a search, indexing is put off in the same
+ * way. A search ends that, and so does a bound on the bytes that the first one has to scan.
+ *
  * Failures. A failed build is tried again after a second, then two, and so on up to a minute. After
  * a merge has met damaged bytes, sealing goes on but merging stops.
  *
@@ -67,6 +70,7 @@ struct builder_config {
     struct pool *awaited; /* of ordinary priority: for builds that somebody waits for. A thread
                              cannot get its priority back. NULL: there is none */
     struct build_budget *budget; /* NULL: no limits */
+    uint64_t deferred_bytes;     /* of segments whose indexing is put off, at most; 0: 384 MiB */
     struct builder_host host;
 };
 
@@ -102,9 +106,9 @@ struct builder {
     struct builder_config config;
     struct mutex lock;
     struct build_lane lanes[BUILDER_LANES_LEN];
-    bool stopping;         /* no new jobs */
-    uint32_t finishing;    /* calls of builder_finish: everything is merged */
-    uint64_t seal_to;      /* for these calls: growing rows below are sealed even if they are few */
+    bool stopping;      /* no new jobs */
+    uint32_t finishing; /* calls of builder_finish: everything is merged */
+    uint64_t seal_to;   /* for these calls: growing rows below are sealed even if they are few */
     uint32_t erasing, erasing_awaited; /* calls of builder_erase */
     uint64_t erase_index;  /* No build starts from a generation before this log index. */
     uint64_t erase_below;  /* as in struct build_rules */
@@ -116,8 +120,9 @@ struct builder {
     uint64_t claims;       /* changes of the merging lanes' claims */
     uint64_t load_row;     /* rows below were sealed when loaded_ns was set */
     uint64_t loaded_ns;    /* until then the shard counts as being loaded */
-    uint64_t rounds;       /* jobs of all lanes that have ended */
-    enum shoal_err rc;     /* result of the last of them */
+    uint64_t unsearched_row, unsearched_ns; /* where the load began, or was last searched */
+    uint64_t rounds;                        /* jobs of all lanes that have ended */
+    enum shoal_err rc;                      /* result of the last of them */
     struct errbuf why;
     struct cond ended;            /* a job has ended */
     atomic_bool cancel;           /* running builds must end early */

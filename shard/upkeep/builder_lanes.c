@@ -9,6 +9,10 @@
  * it shorter, but it must stay above what the pacer counts as small. */
 #define SHORT_SEALINGS_MAX 64u
 #define SHORT_SEALINGS_MIN 8u
+/* A shorter load is indexed as it comes: waiting for its end would cost more time than it saves. */
+#define DEFER_SEALINGS 8u
+/* A search scans twice as much in a quarter of a second. */
+#define DEFERRED_BYTES ((uint64_t)384 << 20)
 
 bool builder__has_claim(const struct build_lane *lane)
 {
@@ -26,6 +30,35 @@ static uint64_t merge_to(const struct builder *b)
         return merges->claim.row_end;
     }
     return builder__has_claim(behind) ? behind->claim.row_begin : 0;
+}
+
+/* The row from which on BUILDER_BEHIND merges; 0: it has nothing to do. */
+static uint64_t behind_row(const struct builder *b)
+{
+    assert(mutex_is_held(&b->lock));
+    const struct build_plan *claim = &b->lanes[BUILDER_MERGES].claim;
+    return claim->is_long ? claim->row_end : 0;
+}
+
+/* Segments that are being indexed do not count, so up to twice the bound lacks an index. */
+static bool defers(const struct builder *b, const struct generation *g,
+                   const struct shard_options *options)
+{
+    if (clock_mono_ns(b->config.clock) >= b->loaded_ns ||
+        atomic_load(&b->searched_ns) > b->unsearched_ns ||
+        b->load_row - b->unsearched_row < (uint64_t)options->pace_rows * DEFER_SEALINGS ||
+        b->finishing > 0 || b->erasing > 0 || b->short_of_room ||
+        build_budget_lacks_cache(b->config.budget)) {
+        return false;
+    }
+    uint64_t bytes = 0;
+    for (size_t i = 0; i < g->segments_len; i++) {
+        const struct segment *segment = g->segments[i].segment;
+        if (segment_info(segment)->row_begin >= behind_row(b) && build_lacks_index(g, i, options)) {
+            bytes += segment_bytes(segment);
+        }
+    }
+    return bytes < (b->config.deferred_bytes != 0 ? b->config.deferred_bytes : DEFERRED_BYTES);
 }
 
 /* The options are borrowed. */
@@ -54,17 +87,10 @@ static struct build_rules rules_now(const struct builder *b, int lane, const str
         .erase_below = b->erase_below,
         .loading = clock_mono_ns(b->config.clock) < b->loaded_ns,
         .searched = builder_is_searched(b),
+        .defers = defers(b, g, options),
         .merge_all = b->finishing > 0,
         .short_of_room = b->short_of_room,
     };
-}
-
-/* The row from which on BUILDER_BEHIND merges; 0: it has nothing to do. */
-static uint64_t behind_row(const struct builder *b)
-{
-    assert(mutex_is_held(&b->lock));
-    const struct build_plan *claim = &b->lanes[BUILDER_MERGES].claim;
-    return claim->is_long ? claim->row_end : 0;
 }
 
 static struct build_plan plan_of(int lane, const struct generation *g,

@@ -20,6 +20,7 @@ struct load {
     struct shard_options options;
     struct build_rules rules;
     uint64_t written; /* rows */
+    uint64_t indexed; /* those of them that got an index */
     size_t segments_most;
     uint32_t small_most; /* as the pacer counts them */
 };
@@ -51,7 +52,8 @@ static int teardown(void **state)
     return 0;
 }
 
-static struct segment_view write_segment(struct load *l, uint64_t row_begin, uint64_t row_end)
+static struct segment_view write_segment(struct load *l, uint64_t row_begin, uint64_t row_end,
+                                         bool defers)
 {
     const uint32_t rows = (uint32_t)(row_end - row_begin);
     struct segment *s = calloc(1, sizeof(*s));
@@ -63,9 +65,12 @@ static struct segment_view write_segment(struct load *l, uint64_t row_begin, uin
     s->m.spaces[0] = (struct segment_space){
         .kind = VECTOR_DENSE,
         .rows = rows,
-        .index = { .kind = l->options.spaces[0].index, .distance = DISTANCE_DOT, .dim = DIM },
+        .index = { .kind = defers ? INDEX_FLAT : l->options.spaces[0].index,
+                   .distance = DISTANCE_DOT,
+                   .dim = DIM },
     };
     l->written += rows;
+    l->indexed += defers ? 0 : rows;
     return (struct segment_view){ .segment = s, .live = rows };
 }
 
@@ -79,7 +84,7 @@ static void merge(struct load *l)
         for (size_t i = plan.first; i < end; i++) {
             free(l->views[i].segment);
         }
-        l->views[plan.first] = write_segment(l, plan.row_begin, plan.row_end);
+        l->views[plan.first] = write_segment(l, plan.row_begin, plan.row_end, plan.defers);
         memmove(&l->views[plan.first + 1], &l->views[end],
                 (l->g.segments_len - end) * sizeof(l->views[0]));
         l->g.segments_len -= plan.len - 1;
@@ -90,7 +95,8 @@ static void merge(struct load *l)
 static void seal(struct load *l, uint64_t rows)
 {
     assert_true(l->g.segments_len < SEGMENTS_MAX);
-    l->views[l->g.segments_len++] = write_segment(l, l->g.next_row, l->g.next_row + rows);
+    l->views[l->g.segments_len++] = write_segment(l, l->g.next_row, l->g.next_row + rows,
+                                                  l->rules.defers);
     l->g.next_row += rows;
     l->g.points = l->g.next_row;
     l->g.growing_begin = l->g.next_row;
@@ -112,7 +118,7 @@ static void load_until(struct load *l, uint64_t rows)
 
 static void rest(struct load *l)
 {
-    l->rules.loading = false;
+    l->rules.loading = l->rules.defers = false;
     merge(l);
     print_message("a row was written %.1f times; %zu segments at the most, %zu at rest\n",
                   (double)l->written / (double)l->g.points, l->segments_most, l->g.segments_len);
@@ -127,6 +133,32 @@ static void test_a_load_that_nobody_searches_writes_a_row_four_times(void **stat
     assert_true(l->segments_most <= 50);
     assert_true(l->small_most < 8); /* The pacer would slow writes down from there on. */
     assert_int_equal(l->g.segments_len, 1);
+}
+
+static void test_a_load_that_defers_is_indexed_once_with_what_came_before(void **state)
+{
+    struct load *l = *state;
+    load_until(l, UINT64_C(6) * BATCH);
+    l->rules.defers = true;
+    load_until(l, UINT64_C(250) * BATCH);
+    assert_int_equal(l->indexed, 6 * BATCH);
+    rest(l);
+    assert_int_equal(l->indexed, 256 * BATCH);
+    assert_true(l->written <= 3 * l->g.points && l->small_most < 8);
+    assert_int_equal(l->g.segments_len, 1);
+}
+
+static void test_rows_that_came_while_indexing_was_paused_are_indexed_once(void **state)
+{
+    struct load *l = *state;
+    l->options.index_kb = BUILD_KB_PAUSED;
+    l->options.spaces[0].index = INDEX_FLAT;
+    load_until(l, UINT64_C(250) * BATCH);
+    l->options.index_kb = 0;
+    l->options.spaces[0].index = INDEX_IVF_FLAT;
+    l->indexed = 0;
+    rest(l);
+    assert_int_equal(l->indexed, l->g.points);
 }
 
 static void test_a_load_that_is_searched_keeps_fewer_segments(void **state)
@@ -197,6 +229,8 @@ int main(void)
 #define CASE(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
     const struct CMUnitTest tests[] = {
         CASE(test_a_load_that_nobody_searches_writes_a_row_four_times),
+        CASE(test_a_load_that_defers_is_indexed_once_with_what_came_before),
+        CASE(test_rows_that_came_while_indexing_was_paused_are_indexed_once),
         CASE(test_a_load_that_is_searched_keeps_fewer_segments),
         CASE(test_writes_keep_step_with_tidying_only_in_a_small_shard),
         CASE(test_the_first_search_of_a_load_has_its_segments_merged),
