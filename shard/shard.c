@@ -14,6 +14,7 @@
 #include "base/mem.h"
 #include "shard/log/log_store.h"
 #include "shard/shard_divergence.h"
+#include "shard/shard_fill.h"
 #include "shard/shard_private.h"
 #include "shard/snapshot.h"
 
@@ -26,6 +27,7 @@
 #define MAP_BYTES_FIRST ((size_t)1 << 30)
 /* No other replica needs the log of a shard that is alone, so it is cut early. */
 #define ALONE_LOG_BYTES (8U << 20)
+#define FILL_ROWS 1024U
 #define FOREIGN_ROWS_MAX (UINT64_C(1) << 30)
 
 /* --- the current generation ------------------------------------------------------------------- */
@@ -129,6 +131,7 @@ static enum shoal_err take_config(struct shard *s, const struct shard_config *co
     if (s->config.map_bytes == 0) {
         s->config.map_bytes = MAP_BYTES_FIRST;
     }
+    s->config.fill_rows = config->fill_rows != 0 ? config->fill_rows : FILL_ROWS;
     s->dir = mem_strdup(config->dir);
     if (s->dir == NULL) {
         return err_set(why, SHOAL_ENOMEM, "out of memory for a shard");
@@ -294,6 +297,7 @@ static enum shoal_err open_all(struct shard *s, const struct shard_config *confi
     if (rc != SHOAL_OK) {
         return rc;
     }
+    TRY(shard_fill_start(s, why));
     rc = word_upkeep_start(s, why);
     if (rc != SHOAL_OK) {
         return rc;
@@ -360,6 +364,7 @@ void shard_close(struct shard *s)
     }
     atomic_store(&s->closing, true);
     pacer_stop(&s->pacer);
+    job_stop(&s->filler);
     builder_stop(&s->builder);
     word_upkeep_stop(s);
     recall_sampler_stop(&s->sampler);

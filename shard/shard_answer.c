@@ -1,6 +1,7 @@
 /* Requests of all kinds: room for the answer, and the call that makes it. */
 #include "shard/shard.h"
 #include "shard/shard_erase.h"
+#include "shard/shard_fill.h"
 #include "shard/shard_view.h"
 #include "shard/shard_write.h"
 
@@ -169,7 +170,13 @@ static enum shoal_err read_points(struct answering a)
         return rc;
     }
     shard__work_begin(a.shard, a.q->deadline_ns, &work);
-    rc = work_end(&work.meter, execute(a), &a.out->why);
+    rc = execute(a);
+    if (rc == SHOAL_EUNAVAILABLE) { /* of shard__field */
+        err_clear(&a.out->why);
+        rc = shard_fill_wait(a.shard, a.q->deadline_ns, NULL, &a.out->why);
+        rc = rc == SHOAL_OK ? execute(a) : rc;
+    }
+    rc = work_end(&work.meter, rc, &a.out->why);
     a.out->work = work.meter.steps;
     return rc;
 }

@@ -17,7 +17,7 @@ enum shoal_err applying__change_indexes(struct applying *a, const struct op *op,
         a->result->value = found;
         return rc;
     }
-    rc = field_index_create(&a->fields, &field, why);
+    rc = field_index_create(&a->fields, &field, a->s->config.fill_rows, why);
     if (rc == SHOAL_EINVAL) {
         rc = applying__refuse(a, rc, why);
         err_clear(why);

@@ -1,5 +1,6 @@
 /* What the builder (upkeep/builder.h) asks of its shard, and what the shard learns of its work. */
 #include "base/log.h"
+#include "shard/shard_fill.h"
 #include "shard/shard_private.h"
 
 /* The current generation, and what its segments should be like. */
@@ -61,6 +62,7 @@ void shard_cancel_builds(struct shard *s)
                                          clock_mono_ns(s->config.clock) + STOP_GRACE_NS);
     pacer_stop(&s->pacer);
     builder_cancel(&s->builder);
+    job_cancel(&s->filler);
     atomic_store(&s->interrupts_erasure, true);
 }
 
@@ -70,6 +72,7 @@ enum shoal_err shard_optimize(struct shard *s, uint64_t deadline_ns, struct errb
     const uint64_t seal_to = g->next_row;
     generation_unref(g); /* what is replaced meanwhile may go */
     enum shoal_err rc = shard__check_health(s, why);
+    rc = rc == SHOAL_OK ? shard_fill_wait(s, deadline_ns, NULL, why) : rc;
     if (rc == SHOAL_OK) {
         const struct wipe_wait wait = { s->config.clock, deadline_ns, &s->builder.cancel };
         rc = word_upkeep_compact(s, &wait, why);

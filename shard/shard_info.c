@@ -118,6 +118,13 @@ static void tell_work(struct shard *s, const struct generation *g, struct shard_
     }
     (void)snprintf(out->trouble, sizeof(out->trouble), "%s", r.trouble);
     word_upkeep_report(s, out);
+    struct errbuf why = { 0 };
+    if (g->filling != 0 && job_last_error(&s->filler, &why) != SHOAL_OK) {
+        (void)snprintf(out->trouble, sizeof(out->trouble), "filling an index: %.200s", why.text);
+        out->status = SHARD_GREY;
+    } else if (g->filling != 0) {
+        out->status = SHARD_YELLOW;
+    }
 }
 
 static enum shard_task task_of(const struct generation *g, size_t segment, bool is_next,

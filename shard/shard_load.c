@@ -250,6 +250,8 @@ static enum shoal_err load_fields(struct shard_loading *l, struct errbuf *why)
     arena_init(&arena, SIZE_MAX);
     enum shoal_err rc = state_fields_load(l->shard->state, l->txn, &arena, &fields, why);
     l->g->tenants = rc == SHOAL_OK ? tenants_since(tenants_field(&fields)) : 0;
+    const struct field *unfilled = rc == SHOAL_OK ? fields_unfilled(&fields) : NULL;
+    l->g->filling = unfilled != NULL ? unfilled->number : 0;
     rc = rc == SHOAL_OK ? load_words(l, &fields, why) : rc;
     arena_release(&arena);
     return rc;

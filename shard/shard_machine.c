@@ -50,8 +50,12 @@ static void copy_ops(struct applying *a)
 /* What the transaction made is committed. */
 static void publish(struct applying *a)
 {
+    const bool is_filling = a->g->filling != 0;
     shard__publish(a->s, a->g);
     a->g = NULL;
+    if (is_filling) {
+        job_wake(&a->s->filler);
+    }
     if (a->fields.gone) {
         builder_want_trim(&a->s->builder);
     }
@@ -99,7 +103,9 @@ static enum shoal_err apply(void *arg, const struct rlog_entry *entries, size_t 
     arena_init(&a.scratch, SCRATCH_BYTES_MAX);
     buf_init(&a.text, MERGED_BYTES_MAX);
     field_index_init(&a.fields);
+    atomic_store(&s->batch_waits, true);
     mutex_lock(&s->writer);
+    atomic_store(&s->batch_waits, false);
     enum shoal_err rc = shard_overlay_write(&a, why);
     if (rc == SHOAL_EFULL) {
         rc = run_freeing(&a, why);

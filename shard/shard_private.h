@@ -8,6 +8,7 @@
  *     shard_machine.c   applies batches of log entries, each as one transaction
  *     shard_overlay.c   keeps small batches in memory, and flushes them
  *     shard_apply*.c    what an entry does to state.mdb and to the next generation
+ *     shard_fill.c      fills new payload indexes
  *     shard_build.c     the shard's side of upkeep/builder.h
  *     shard_publish.c   one build: gathers rows, builds a segment, publishes it
  *     word_upkeep.c     builds and publishes word segments
@@ -131,6 +132,8 @@ struct shard {
     struct scrubber scrubber;
     struct attachment_upkeep attachments;
     struct shard_overlay overlay;
+    struct job filler;       /* of payload indexes */
+    atomic_bool batch_waits; /* for `writer` */
     struct recall_sampler sampler;
     struct effort_feedback feedback; /* the sampler's job adds to it */
     struct pacer pacer;              /* of writes */

@@ -170,7 +170,7 @@ static enum shoal_err asks_payloads(const struct shard_view *v, const struct fil
         goto done;
     }
     rc = filter_find_lack(f, fields.items, fields.len, &arena, &lack);
-    *out = lack.path.len > 0;
+    *out = lack.path.len > 0 || v->g->filling != 0;
 done:
     arena_release(&arena);
     return rc;
@@ -213,7 +213,10 @@ enum shoal_err shard__field(const struct shard_view *v, struct slice path, struc
         return rc;
     }
     rc = field_name(&steps, arena, &name);
-    return rc == SHOAL_OK ? state_field_get(v->state, v->txn, name, arena, out, why) : rc;
+    rc = rc == SHOAL_OK ? state_field_get(v->state, v->txn, name, arena, out, why) : rc;
+    return rc == SHOAL_OK && v->g != NULL && !field_is_filled(out, v->g)
+               ? err_set(why, SHOAL_EUNAVAILABLE, "its payload index is still being filled")
+               : rc;
 }
 
 enum shoal_err shard__view_values(const struct shard_view *v, const struct point_id *id,

@@ -94,7 +94,7 @@ SHOAL_MUST_CHECK enum shoal_err shard__view_begin_filtered(struct shard *s, cons
 void shard__view_end(struct shard_view *v); /* a zeroed one is fine */
 
 /* The payload index at a path, in the arena. SHOAL_ENOTFOUND without touching `why`; SHOAL_EPARSE
- * when it is no path. */
+ * when it is no path; SHOAL_EUNAVAILABLE when it is not filled, if the view has a generation. */
 enum shoal_err shard__field(const struct shard_view *v, struct slice path, struct arena *arena,
                             struct field *out, struct errbuf *why);
 

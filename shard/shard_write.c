@@ -13,6 +13,7 @@
 #include "base/mem.h"
 #include "base/point/readers_member.h"
 #include "shard/filter/filter_lookup.h"
+#include "shard/shard_fill.h"
 #include "shard/shard_private.h"
 #include "shard/store/store_reserve.h"
 #include "shard/write_survey.h"
@@ -568,6 +569,19 @@ static enum shoal_err write_op(struct shard_write *w, const struct filter *filte
     return survey_and_propose(w, out, why);
 }
 
+/* A new index is visible when it is filled. */
+static enum shoal_err await_index(const struct shard_request *q, struct shard *s,
+                                  struct shard_answer *out)
+{
+    const enum shard_until until = q->write.until;
+    if (until == SHARD_DURABLE || until == SHARD_SOON || !out->written.visible) {
+        return SHOAL_OK;
+    }
+    const enum shoal_err rc = shard_fill_wait(s, q->deadline_ns, NULL, &out->why);
+    out->written.visible = rc == SHOAL_OK;
+    return rc == SHOAL_ETIMEOUT && until == SHARD_IN_TIME ? SHOAL_OK : rc;
+}
+
 enum shoal_err shard__write(struct shard *s, const struct shard_request *q,
                             struct shard_answer *out)
 {
@@ -585,7 +599,8 @@ enum shoal_err shard__write(struct shard *s, const struct shard_request *q,
     write_survey_init(&w.survey, s, &w.op);
     shard__work_begin(s, q->deadline_ns, &work);
     out->written = (struct shard_written){ .index = 0 };
-    const enum shoal_err rc = write_op(&w, q->write.filter, &arena, &out->written, &out->why);
+    enum shoal_err rc = write_op(&w, q->write.filter, &arena, &out->written, &out->why);
+    rc = rc == SHOAL_OK && w.op.kind == OP_CREATE_INDEX ? await_index(q, s, out) : rc;
     /* Each step of the write has asked the meter before it used a result. */
     (void)work_end(&work.meter, rc, NULL);
     out->work = work.meter.steps;

@@ -42,6 +42,7 @@ struct field {
     uint32_t number;   /* in the keys of its postings; never used for another index */
     uint64_t changed;  /* log index of the last change of its codes. With `tenant`: of the last
                           operation  that changed the tenants of many points (tenants.h) */
+    uint64_t unfilled; /* The rows below it have no postings yet (field_index.h). */
     bool dirty;        /* the codes have changed since the field was read */
     struct slice name; /* the path as field_name spells it */
     struct json_path path;

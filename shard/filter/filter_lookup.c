@@ -49,7 +49,7 @@ static enum shoal_err look_up_path(struct lookup *l, const struct filter_conditi
     if (rc != SHOAL_OK && rc != SHOAL_ENOTFOUND) {
         return rc;
     }
-    if (field != NULL) {
+    if (field != NULL && field_is_filled(field, l->g)) {
         assert(c->kind->look_up != NULL);
         rc = c->kind->look_up(l, c, field, out, why);
         if (rc != SHOAL_OK) {

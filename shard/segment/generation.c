@@ -57,6 +57,7 @@ enum shoal_err generation_copy(const struct generation *g, struct generation **o
                                  .growing_begin = g->growing_begin,
                                  .growing_live = g->growing_live,
                                  .tenants = g->tenants,
+                                 .filling = g->filling,
                                  .chunks = chunks,
                                  .chunks_len = g->chunks_len,
                                  .segments = segments,

@@ -61,6 +61,7 @@ struct generation {
     uint64_t growing_begin;
     uint64_t growing_live;
     uint64_t tenants;          /* tenants_since of the field that names tenants now */
+    uint32_t filling;          /* number of the first payload index that is not filled; or 0 */
     struct chunk_view *chunks; /* the first holds growing_begin */
     size_t chunks_len;
     struct segment_view *segments; /* ascending by rows */

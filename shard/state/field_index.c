@@ -2,6 +2,7 @@
 
 #include "base/hash.h"
 #include "base/json/json.h"
+#include "base/order.h"
 #include "shard/state/field_keys.h"
 #include "shard/state/state_tables.h"
 #include "shard/state/word_index.h"
@@ -78,7 +79,7 @@ static enum shoal_err change_fields(struct field_index *x, struct field *fields,
         struct changing c = { .x = x,
                               .field = &fields[i],
                               .change = { .field = fields[i].number, .add = add, .row = row } };
-        rc = field_keys_each(&fields[i], json_root(doc), gather, &c);
+        rc = row < fields[i].unfilled ? rc : field_keys_each(c.field, json_root(doc), gather, &c);
         if (rc == SHOAL_OK && c.texts != 0 && x->g != NULL) {
             const struct posting_change texts = { .field = fields[i].number,
                                                   .kind = POSTING_CODE,
@@ -165,6 +166,8 @@ enum shoal_err field_index_finish(struct field_index *x, uint64_t claimed, struc
     if (rc != SHOAL_OK) {
         return rc;
     }
+    const struct field *unfilled = fields_unfilled(&x->fields);
+    x->g->filling = unfilled != NULL ? unfilled->number : 0;
     for (size_t i = 0; x->gone && i < x->g->words.len; i++) {
         struct word_part *part = &x->g->words.items[i];
         if (fields_numbered(&x->fields, part->field) == NULL) {
@@ -189,55 +192,39 @@ static const struct field *find(const struct field_index *x, struct slice name)
     return NULL;
 }
 
-/* All payloads that are there. What a cursor shows is gone when something is written, so a piece is
- * gathered, the walk ended, the piece written, and the walk taken up behind it. */
-static enum shoal_err fill_piece(struct field_index *x, struct field *f, struct point_id *from,
-                                 bool *begun, bool *ended, struct errbuf *why)
+/* Row numbers begin at 1. So many dead rows are passed in the time of a living one. */
+#define DEAD_PER_ROW 64u
+
+static enum shoal_err fill(struct field_index *x, struct field *f, uint32_t rows,
+                           struct errbuf *why)
 {
-    struct state_walk w;
-    struct state_seen seen;
-    enum shoal_err rc = state_walk_begin(&w, x->state, x->txn, *begun ? from : NULL, true, why);
-    *ended = false;
-    while (rc == SHOAL_OK && x->changes.len < CHANGES_MAX / 2) {
-        rc = state_walk_next(&w, &seen, why);
-        if (rc != SHOAL_OK) {
-            break;
+    f->unfilled = min_u64(f->unfilled, x->g->next_row);
+    for (int64_t left = (int64_t)rows * DEAD_PER_ROW; left > 0 && f->unfilled > 1; left--) {
+        struct row_place place;
+        struct point_id id;
+        struct slice payload;
+        if (!generation_find(x->g, --f->unfilled, &place)) {
+            continue;
         }
-        if (*begun && point_id_compare(&seen.id, from) == 0) {
-            continue; /* the last one of the piece before */
-        }
-        rc = change_fields(x, f, 1, seen.point.row, seen.payload, true, why);
-        *from = seen.id;
-        *begun = true;
+        TRY_PREFIX(generation_id(x->g, &place, &id), why, "the id of a row");
+        TRY(state_payload_get(x->state, x->txn, &id, &payload, why));
+        TRY(change_fields(x, f, 1, f->unfilled, payload, true, why));
+        left -= DEAD_PER_ROW - 1;
+        TRY(x->changes.len >= CHANGES_MAX ? field_index_flush(x, why) : SHOAL_OK);
     }
-    state_walk_end(&w);
-    *ended = rc == SHOAL_ENOTFOUND;
-    return *ended ? SHOAL_OK : rc;
+    f->unfilled = f->unfilled > 1 ? f->unfilled : 0;
+    TRY(field_index_flush(x, why));
+    return state_field_put(x->state, x->txn, f, why);
 }
 
-static enum shoal_err fill(struct field_index *x, struct field *f, struct errbuf *why)
+enum shoal_err field_index_fill(struct field_index *x, uint32_t rows, struct errbuf *why)
 {
-    struct point_id from = point_id_num(0);
-    bool begun = false;
-    bool ended = false;
-    enum shoal_err rc = field_index_flush(x, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    while (!ended) {
-        rc = fill_piece(x, f, &from, &begun, &ended, why);
-        if (rc != SHOAL_OK) {
-            return rc;
-        }
-        rc = field_index_flush(x, why);
-        if (rc != SHOAL_OK) {
-            return rc;
-        }
-    }
-    return SHOAL_OK;
+    struct field *f = fields_unfilled(&x->fields);
+    return f != NULL ? fill(x, f, rows, why) : SHOAL_OK;
 }
 
-enum shoal_err field_index_create(struct field_index *x, struct field *f, struct errbuf *why)
+enum shoal_err field_index_create(struct field_index *x, struct field *f, uint32_t rows,
+                                  struct errbuf *why)
 {
     const struct field *old = find(x, f->name);
     if (old != NULL && field_equal(old, f)) {
@@ -251,14 +238,11 @@ enum shoal_err field_index_create(struct field_index *x, struct field *f, struct
     if (rc != SHOAL_OK) {
         return rc;
     }
-    rc = fill(x, f, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
     f->changed = x->index;
+    f->unfilled = x->g->next_row;
     x->gone = x->gone || old != NULL;
-    assert(x->changes.len == 0); /* field_index_begin would forget them */
-    rc = state_field_put(x->state, x->txn, f, why);
+    rc = fill(x, f, rows, why);
+    assert(rc != SHOAL_OK || x->changes.len == 0); /* field_index_begin would forget them */
     return rc == SHOAL_OK ? field_index_begin(x, x->state, x->txn, why) : rc;
 }
 

@@ -2,8 +2,8 @@
  * changes of a transaction, and writes them at its end, or earlier when a filter is evaluated
  * within it.
  *
- * An index is created in one transaction that also reads all payloads, so an index always has all
- * its postings. The changes are written in pieces, which bounds the memory.
+ * A new index is filled from the last row downwards, a piece at a time. Rows from field.unfilled on
+ * have their postings, and changes keep them; changes of the rows below are left to the filling.
  *
  * Words are no postings. A row whose texts change leaves its word part and becomes pending
  * (segment/word_parts.h); the end of the transaction indexes it.
@@ -45,11 +45,14 @@ SHOAL_MUST_CHECK enum shoal_err field_index_flush(struct field_index *x, struct 
 SHOAL_MUST_CHECK enum shoal_err field_index_finish(struct field_index *x, uint64_t claimed,
                                                    struct errbuf *why);
 
-/* Defines a field (its number is given here) and finds what all payloads have there. Nothing is
+/* Defines a field (its number is given here), and fills it for so many rows of x->g. Nothing is
  * done when it is defined so already; another definition of the same path is replaced.
  * SHOAL_EINVAL: FIELDS_MAX. */
 SHOAL_MUST_CHECK enum shoal_err field_index_create(struct field_index *x, struct field *f,
-                                                   struct errbuf *why);
+                                                   uint32_t rows, struct errbuf *why);
+/* Fills fields_unfilled for so many further rows. */
+SHOAL_MUST_CHECK enum shoal_err field_index_fill(struct field_index *x, uint32_t rows,
+                                                 struct errbuf *why);
 /* The postings stay until postings_trim. *found: whether there was such a field. */
 SHOAL_MUST_CHECK enum shoal_err field_index_delete(struct field_index *x, struct slice name,
                                                    bool *found, struct errbuf *why);

@@ -13,6 +13,8 @@
  * others. Texts: 2 less their rules' age. 0 for all others. */
 #define VERSION_MAX 2u
 #define TEXT_VERSION 2u
+/* In the version: `unfilled` stands before the definition, u64. Releases before 0.6.0 refuse it. */
+#define UNFILLED_FLAG (1u << 31)
 
 static enum shoal_err no_memory(struct errbuf *why)
 {
@@ -40,24 +42,26 @@ static void set_version(struct field *f, uint32_t version)
 static enum shoal_err from_record(struct slice name, struct slice v, struct arena *arena,
                                   struct field *out, struct errbuf *why)
 {
-    if (v.len < RECORD_LEN || bytes_get_le32(v.data) == 0 ||
-        bytes_get_le32(v.data + 4) > VERSION_MAX) {
+    const uint32_t flagged = v.len < RECORD_LEN ? 0 : bytes_get_le32(v.data + 4);
+    const uint32_t version = flagged & ~UNFILLED_FLAG;
+    const size_t head = RECORD_LEN + (flagged != version ? sizeof(uint64_t) : 0);
+    if (v.len < head || bytes_get_le32(v.data) == 0 || version > VERSION_MAX) {
         return err_set(why, SHOAL_ECORRUPT,
                        "state.mdb: a value of fields is not as it was "
                        "written");
     }
     char *path = arena_strndup(arena, name.data, name.len);
-    char *schema = arena_strndup(arena, v.data + RECORD_LEN, v.len - RECORD_LEN);
+    char *schema = arena_strndup(arena, v.data + head, v.len - head);
     if (path == NULL || schema == NULL) {
         return no_memory(why);
     }
     const uint32_t number = bytes_get_le32(v.data);
-    const uint32_t version = bytes_get_le32(v.data + 4);
     const uint64_t changed = bytes_get_le64(v.data + 8);
-    enum shoal_err rc = field_define(slice_make(path, name.len),
-                                     slice_make(schema, v.len - RECORD_LEN), arena, out, why);
+    enum shoal_err rc = field_define(slice_make(path, name.len), slice_make(schema, v.len - head),
+                                     arena, out, why);
     out->number = number;
     out->changed = changed;
+    out->unfilled = head > RECORD_LEN ? bytes_get_le64(v.data + RECORD_LEN) : 0;
     if (rc != SHOAL_OK && rc != SHOAL_ENOMEM) {
         return err_prefix(why, SHOAL_ECORRUPT, "state.mdb: the definition of a field");
     }
@@ -114,6 +118,16 @@ const struct field *fields_numbered(const struct fields *fields, uint32_t number
     return NULL;
 }
 
+struct field *fields_unfilled(const struct fields *fields)
+{
+    struct field *first = NULL;
+    for (size_t i = 0; i < fields->len; i++) {
+        struct field *f = &fields->items[i];
+        first = f->unfilled != 0 && (first == NULL || f->number < first->number) ? f : first;
+    }
+    return first;
+}
+
 struct fields_loading {
     struct arena *arena;
     struct fields *out;
@@ -161,16 +175,20 @@ enum shoal_err state_field_put(const struct state *s, struct store_txn *txn, con
                                struct errbuf *why)
 {
     uint8_t *room = NULL;
-    const size_t len = RECORD_LEN + f->schema.len;
+    const size_t head = RECORD_LEN + (f->unfilled != 0 ? sizeof(uint64_t) : 0);
+    const size_t len = head + f->schema.len;
     enum shoal_err rc = state__reserve(s, txn, STATE_FIELDS, f->name, len, &room, why);
     if (rc != SHOAL_OK) {
         return rc;
     }
     memset(room, 0, RECORD_LEN);
     bytes_put_le32(room, f->number);
-    bytes_put_le32(room + 4, version_of(f));
+    bytes_put_le32(room + 4, version_of(f) | (f->unfilled != 0 ? UNFILLED_FLAG : 0));
     bytes_put_le64(room + 8, f->changed);
-    memcpy(room + RECORD_LEN, f->schema.data, f->schema.len);
+    if (f->unfilled != 0) {
+        bytes_put_le64(room + RECORD_LEN, f->unfilled);
+    }
+    memcpy(room + head, f->schema.data, f->schema.len);
     state__seal(f->name, room, len);
     return SHOAL_OK;
 }

@@ -1,6 +1,6 @@
 /* State fields: the definitions of a shard's payload indexes, in state.mdb.
  *
- *     fields     path -> number, log index of the last change, definition
+ *     fields     path -> number, log index of the last change, rows that are unfilled, definition
  *                0x01 "next" -> the number of the next index
  *
  * Each new or changed index gets a new number, which is part of the keys of its postings. So the
@@ -20,6 +20,15 @@ struct fields {
 
 /* NULL if none has this number. */
 const struct field *fields_numbered(const struct fields *fields, uint32_t number);
+
+/* Returns the one with the least number of those that are not filled, or NULL. */
+struct field *fields_unfilled(const struct fields *fields);
+/* Whether its postings and words are all there, for a reader with this generation or none. The
+ * generation may be older than the transaction, by a step of the filling. */
+static inline bool field_is_filled(const struct field *f, const struct generation *g)
+{
+    return f->unfilled == 0 && (g == NULL || g->filling == 0 || f->number < g->filling);
+}
 
 /* All of them, in the arena. SHOAL_ECORRUPT, SHOAL_ENOMEM, SHOAL_EIO. */
 SHOAL_MUST_CHECK enum shoal_err state_fields_load(const struct state *s, struct store_txn *txn,

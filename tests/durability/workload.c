@@ -223,6 +223,7 @@ void work_init(struct work *w, const char *dir, uint64_t seed)
         .map_bytes = MAP_BYTES,
         .map_bytes_max = (size_t)256 << 20,
         .log_bytes_keep = LOG_BYTES_KEEP,
+        .fill_rows = 8,
     };
 }
 

@@ -2,6 +2,7 @@
  * random payloads, changes and filters of every kind. */
 #include "tests/shard/test_filter_random.h"
 #include "tests/shard/test_shard_support.h"
+#include "tests/shard/test_field_support.h"
 
 #include "base/buf.h"
 #include "base/json/json.h"
@@ -151,7 +152,7 @@ static void create(struct fixture *f, struct field_index *x, void *arg)
     arena_init(&arena, 1u << 20);
     must(field_define(slice_from_str(d->path), slice_from_str(d->schema), &arena, &field, &why),
          &why);
-    must(field_index_create(x, &field, &why), &why);
+    must(create_filled(x, &field, &why), &why);
     arena_release(&arena);
 }
 
@@ -431,7 +432,7 @@ static void cut_as_before(struct fixture *f, struct field_index *x, void *arg)
     arena_init(&arena, 1u << 20);
     must(field_define(SLICE_LIT("s"), SLICE_LIT(MULTILINGUAL), &arena, &field, &why), &why);
     field.text.age = TEXT_OLDEST;
-    must(field_index_create(x, &field, &why), &why);
+    must(create_filled(x, &field, &why), &why);
     arena_release(&arena);
     put_first_points(f, x, NULL);
 }
@@ -479,7 +480,7 @@ static void cut_with_fewer_words(struct fixture *f, struct field_index *x, void 
     arena_init(&arena, 1u << 20);
     must(field_define(SLICE_LIT("s"), SLICE_LIT(ENGLISH), &arena, &field, &why), &why);
     field.text.age = TEXT_OLD;
-    must(field_index_create(x, &field, &why), &why);
+    must(create_filled(x, &field, &why), &why);
     arena_release(&arena);
     put_first_points(f, x, NULL);
 }
@@ -538,7 +539,7 @@ static void spell(struct fixture *f, struct field_index *x, void *arg)
     arena_init(&arena, 1u << 20);
     must(field_define(SLICE_LIT("u"), SLICE_LIT("\"uuid\""), &arena, &field, &why), &why);
     field.spelled = true;
-    must(field_index_create(x, &field, &why), &why);
+    must(create_filled(x, &field, &why), &why);
     arena_release(&arena);
     put_first_points(f, x, NULL);
 }

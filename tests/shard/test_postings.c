@@ -2,6 +2,7 @@
  * and go, through random batches of changes, against a plain model; what a failed allocation
  * leaves, and what is trimmed. */
 #include "tests/shard/test_shard_support.h"
+#include "tests/shard/test_field_support.h"
 
 #include "shard/state/field_index.h"
 #include "shard/state/state_tables.h"
@@ -363,7 +364,7 @@ static enum shoal_err define_fields(struct field_index *x, struct arena *arena, 
     for (size_t i = 0; i < 3 && rc == SHOAL_OK; i++) {
         struct field field;
         rc = field_define_json(slice_from_str(definitions[i]), true, arena, &field, why);
-        rc = rc == SHOAL_OK ? field_index_create(x, &field, why) : rc;
+        rc = rc == SHOAL_OK ? create_filled(x, &field, why) : rc;
     }
     return rc;
 }
