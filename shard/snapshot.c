@@ -1,7 +1,10 @@
 #include "shard/snapshot.h"
 
+#include "base/hash.h"
 #include "base/mem.h"
+#include "base/order.h"
 #include "shard/segment/segment_copy.h"
+#include "shard/shard_fill.h"
 #include "shard/shard_private.h"
 #include "shard/state/state_dump.h"
 
@@ -10,12 +13,15 @@
 #include <fcntl.h>
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 struct shard_snapshot {
     uint64_t applied;
     uint64_t points;
-    int dump_fd; /* of the state; its file has no name any more */
+    const struct snapshot_known *known; /* while it is taken */
+    int dump_fd;                        /* of the state; its file has no name any more */
     size_t members_len;
     struct snapshot_member *members;
     struct segment **segments;      /* members_len - 1: of the members after the state */
@@ -23,6 +29,28 @@ struct shard_snapshot {
 };
 
 /* --- taking ----------------------------------------------------------------------------------- */
+
+static bool is_known(const struct shard_snapshot *p, size_t member)
+{
+    return p->known->len > 0 && bsearch(&p->members[member].stamp, p->known->stamps, p->known->len,
+                                        sizeof(uint64_t), order_u64) != NULL;
+}
+
+/* A segment's manifest has the checksums of all its bytes. The state also changes without an entry,
+ * as by an erasure, and an older disk may come to the same index by other entries. The time of the
+ * file's last change tells these apart. `file` is from before the view. */
+static void stamp_members(struct shard_snapshot *p, uint64_t shard, const struct stat *file)
+{
+    const uint64_t of[] = { shard, p->applied, file->st_ino, (uint64_t)file->st_ctim.tv_sec,
+                            (uint64_t)file->st_ctim.tv_nsec };
+    uint64_t state = hash64_seeded(of, sizeof(of), p->known->salt);
+    for (size_t i = 1; i < p->members_len; i++) {
+        const struct slice manifest = p->streams[i - 1].spans[0];
+        p->members[i].stamp = hash64_seeded(manifest.data, manifest.len, p->known->salt ^ shard);
+        state = hash64_seeded(manifest.data, manifest.len, state);
+    }
+    p->members[0].stamp = state;
+}
 
 /* An index that is damaged is built anew; a picture of it would be refused where it is read. */
 static enum shoal_err check_segment(struct segment *segment, struct errbuf *why)
@@ -43,7 +71,8 @@ static enum shoal_err check_segments(const struct shard_snapshot *p, const atomi
     for (size_t i = 1; i < p->members_len && rc == SHOAL_OK; i++) {
         rc = cancel != NULL && atomic_load(cancel)
                  ? err_set(why, SHOAL_ECANCELED, "the snapshot was cancelled")
-                 : check_segment(p->segments[i - 1], why);
+             : is_known(p, i) ? SHOAL_OK
+                              : check_segment(p->segments[i - 1], why);
     }
     return rc;
 }
@@ -86,13 +115,31 @@ static enum shoal_err take_state(struct shard_snapshot *p, const struct shard_vi
     return rc;
 }
 
+/* A view in which every payload index is filled. */
+static enum shoal_err begin_view(struct shard *s, const atomic_bool *cancel, struct stat *file,
+                                 struct shard_view *v, struct errbuf *why)
+{
+    char path[DISK_PATH_MAX];
+    TRY(disk_join(path, sizeof(path), s->dir, "state.mdb"));
+    do {
+        shard__view_end(v);
+        TRY(shard_fill_wait(s, 0, cancel, why));
+        (void)shard_overlay_flush(s, NULL); /* else the view has the overlay, and its job says so */
+        if (stat(path, file) != 0) {        /* What was deleted can still be saved. */
+            *file = (struct stat){ .st_ino = rand_u64(s->config.rand) };
+        }
+        TRY(shard__view_begin_long(s, v, why));
+    } while (v->g->filling != 0);
+    return SHOAL_OK;
+}
+
 static enum shoal_err take(struct shard *s, struct shard_snapshot *p, const char *scratch,
                            const atomic_bool *cancel, struct errbuf *why)
 {
-    struct shard_view v;
-    (void)shard_overlay_flush(s, NULL); /* else the view has the overlay, and its job reports it */
+    struct shard_view v = { .g = NULL };
+    struct stat file;
     shard__attachments_pin(s);
-    enum shoal_err rc = shard__view_begin_long(s, &v, why);
+    enum shoal_err rc = begin_view(s, cancel, &file, &v, why);
     if (rc != SHOAL_OK) {
         goto done;
     }
@@ -102,7 +149,8 @@ static enum shoal_err take(struct shard *s, struct shard_snapshot *p, const char
     if (rc != SHOAL_OK) {
         goto done;
     }
-    rc = take_state(p, &v, scratch, cancel, why);
+    stamp_members(p, s->config.id, &file);
+    rc = is_known(p, 0) ? SHOAL_OK : take_state(p, &v, scratch, cancel, why);
 done:
     shard__view_end(&v); /* before the segments are read, which may take long */
     shard__attachments_unpin(s);
@@ -116,15 +164,18 @@ done:
     return rc;
 }
 
-enum shoal_err shard_snapshot_begin(struct shard *s, const char *scratch, const atomic_bool *cancel,
+enum shoal_err shard_snapshot_begin(struct shard *s, const char *scratch,
+                                    const struct snapshot_known *known, const atomic_bool *cancel,
                                     struct shard_snapshot **out, struct errbuf *why)
 {
+    static const struct snapshot_known nothing;
     *out = NULL;
     struct shard_snapshot *p = mem_calloc(1, sizeof(*p));
     if (p == NULL) {
         return err_set(why, SHOAL_ENOMEM, "out of memory for a snapshot");
     }
     p->dump_fd = -1;
+    p->known = known != NULL ? known : &nothing;
     struct generation *inside = shard__enter(s);
     enum shoal_err rc = shard__check_health(s, why);
     if (rc == SHOAL_OK) {

@@ -29,6 +29,15 @@ struct shard_snapshot;
 struct snapshot_member {
     uint64_t segment; /* its id; 0: the state, which comes first */
     uint64_t bytes;
+    uint64_t stamp; /* Members of one salt and one stamp have the same bytes. 0: not known. */
+};
+
+/* The members that the reader of a snapshot has already. They are neither checked nor dumped, and
+ * cannot be read; a state among them is listed with 0 bytes. */
+struct snapshot_known {
+    uint64_t salt;
+    const uint64_t *stamps; /* ascending */
+    size_t len;
 };
 
 struct snapshot_info {
@@ -39,9 +48,10 @@ struct snapshot_info {
 };
 
 /* Checks all bytes of the segments first, so that no damage is copied. `scratch` is a new file for
- * the state, which loses its name at once. SHOAL_ECORRUPT, SHOAL_EFULL,
+ * the state, which loses its name at once. `known` may be NULL. SHOAL_ECORRUPT, SHOAL_EFULL,
  * SHOAL_EIO, SHOAL_ENOMEM, SHOAL_ECANCELED (cancel, which may be NULL, became true). */
 SHOAL_MUST_CHECK enum shoal_err shard_snapshot_begin(struct shard *s, const char *scratch,
+                                                     const struct snapshot_known *known,
                                                      const atomic_bool *cancel,
                                                      struct shard_snapshot **out,
                                                      struct errbuf *why);

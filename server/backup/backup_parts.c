@@ -1,9 +1,12 @@
 #include "server/backup/backup_parts.h"
 
+#include "base/array.h"
 #include "base/cdc.h"
 #include "base/disk.h"
 #include "base/hash.h"
+#include "base/json/json_codec.h"
 #include "base/mem.h"
+#include "base/order.h"
 #include "base/pool_each.h"
 #include "base/tar.h"
 #include "base/thread.h"
@@ -13,6 +16,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -35,6 +39,7 @@ void backup_part_name(const char *sha256, char out[BACKUP_PART_NAME_MAX])
 void backup_parts_release(struct backup_parts *parts)
 {
     mem_free(parts->list);
+    mem_free(parts->members);
     *parts = (struct backup_parts){ .list = NULL };
 }
 
@@ -42,8 +47,12 @@ void backup_parts_release(struct backup_parts *parts)
 
 struct cutting {
     struct archive *archive;
-    struct buf *list; /* struct backup_part */
-    uint64_t end;     /* of the last part */
+    const struct snapshot_reuse *reuse;
+    const struct backup_parts *earlier;
+    struct backup_parts *out;
+    size_t list_cap, members_cap;
+    size_t member; /* of the file, the next one */
+    uint64_t end;  /* of the last part */
 };
 
 static enum shoal_err read_to_cut(void *arg, uint64_t offset, void *buf, size_t len,
@@ -56,7 +65,8 @@ static enum shoal_err add_part(void *arg, uint64_t offset, struct slice bytes)
 {
     struct backup_part part = { .offset = offset, .bytes = bytes.len };
     digest_of(bytes.data, bytes.len, part.sha256);
-    return buf_append(((struct cutting *)arg)->list, &part, sizeof(part));
+    struct cutting *c = arg;
+    return ARRAY_PUSH(NULL, c->out->list, c->out->len, &c->list_cap, part);
 }
 
 /* Cuts the bytes from the end of the last part to `end`. */
@@ -76,6 +86,36 @@ static enum shoal_err cut_until(struct cutting *c, uint64_t end, size_t bytes_mi
     return cdc_cut(&stream, why);
 }
 
+/* Its parts begin with its header. */
+static enum shoal_err cut_member(struct cutting *c, const struct archive_shard *shard, size_t k,
+                                 size_t bytes_min, struct errbuf *why)
+{
+    struct backup_parts *out = c->out;
+    struct kept_member m = {
+        .stamp = c->reuse == NULL ? 0
+                                  : ((const uint64_t *)(void *)c->reuse->stamps.data)[c->member++],
+        .checksum = shard->checksums[k],
+        .bytes = shard->members[k].bytes,
+        .first_part = out->len
+    };
+    const uint64_t end = shard->offsets[k] + m.bytes + tar_padding(m.bytes);
+    const struct kept_member *kept = snapshots_find_kept(c->reuse, m.stamp);
+    TRY(kept == NULL ? cut_until(c, end, bytes_min, why) : SHOAL_OK);
+    for (size_t i = 0; kept != NULL && i < kept->parts_len; i++) {
+        struct backup_part part = c->earlier->list[kept->first_part + i];
+        part.offset = c->end;
+        part.is_reused = out->reuses = true;
+        c->end += part.bytes;
+        TRY(ARRAY_PUSH(NULL, out->list, out->len, &c->list_cap, part));
+    }
+    if (c->end != end) {
+        return err_set(why, SHOAL_ECORRUPT, "the last backup's list of parts is damaged");
+    }
+    m.parts_len = out->len - m.first_part;
+    return m.stamp == 0 ? SHOAL_OK
+                        : ARRAY_PUSH(NULL, out->members, out->members_len, &c->members_cap, m);
+}
+
 /* A state is cut by its content. A segment never changes, so large parts of one size will do. */
 static enum shoal_err cut_members(struct cutting *c, uint64_t bytes, struct errbuf *why)
 {
@@ -89,27 +129,29 @@ static enum shoal_err cut_members(struct cutting *c, uint64_t bytes, struct errb
         for (size_t j = 0; j < list[i].shards_len; j++) {
             const struct archive_shard *shard = &list[i].shards[j];
             for (size_t k = 0; k < shard->members_len; k++) {
-                const uint64_t end = shard->offsets[k] + shard->members[k].bytes;
-                TRY(cut_until(c, end + tar_padding(end), k == 0 ? state_min : PART_BYTES, why));
+                TRY(cut_member(c, shard, k, k == 0 ? state_min : PART_BYTES, why));
             }
         }
     }
     return cut_until(c, bytes, PART_BYTES, why);
 }
 
-enum shoal_err backup_parts_cut(const char *path, const char *sha256, struct backup_parts *out,
+enum shoal_err backup_parts_cut(const char *path, const char *sha256,
+                                const struct snapshot_reuse *reuse,
+                                const struct backup_parts *earlier, struct backup_parts *out,
                                 struct errbuf *why)
 {
     const struct disk *disk = disk_real();
     SCOPED(archive_close) struct archive *archive = NULL;
-    SCOPED(buf_release) struct buf list = buf_make(2 * (size_t)BACKUP_OBJECT_MAX);
     *out = (struct backup_parts){ .list = NULL };
     (void)snprintf(out->sha256, sizeof(out->sha256), "%s", sha256);
     TRY(disk->size(disk->arg, path, &out->bytes, why));
     TRY(archive_open(path, &archive, why));
-    TRY(cut_members(&(struct cutting){ .archive = archive, .list = &list }, out->bytes, why));
-    out->list = (void *)buf_detach(&list, &out->len);
-    out->len /= sizeof(*out->list);
+    struct cutting c = { .archive = archive, .reuse = reuse, .earlier = earlier, .out = out };
+    TRY(cut_members(&c, out->bytes, why));
+    if (out->members_len > 0) {
+        qsort(out->members, out->members_len, sizeof(*out->members), order_u64);
+    }
     return SHOAL_OK;
 }
 
@@ -167,6 +209,11 @@ enum shoal_err backup_parts_each(const struct backup_parts *parts, const atomic_
 
 /* --- sending and fetching --------------------------------------------------------------------- */
 
+static enum shoal_err refuse_lost(const char *name, struct errbuf *why)
+{
+    return err_set(why, SHOAL_ECORRUPT, "the store of the backups has lost %s", name);
+}
+
 /* Fills the empty buffer with the part, and checks it. */
 static enum shoal_err get_part(const struct backup_part *part, struct backup_store *store,
                                struct buf *bytes, struct errbuf *why)
@@ -176,9 +223,7 @@ static enum shoal_err get_part(const struct backup_part *part, struct backup_sto
     backup_part_name(part->sha256, name);
     const enum shoal_err rc = store->ops->get(store, name, bytes, why);
     if (rc != SHOAL_OK) {
-        return rc == SHOAL_ENOTFOUND
-                   ? err_set(why, SHOAL_ECORRUPT, "the store of the backups has lost %s", name)
-                   : rc;
+        return rc == SHOAL_ENOTFOUND ? refuse_lost(name, why) : rc;
     }
     digest_of(bytes->data, bytes->len, sum);
     return strcmp(sum, part->sha256) == 0
@@ -214,7 +259,9 @@ static enum shoal_err transfer_part(void *arg, const struct backup_part *part, s
     char name[BACKUP_PART_NAME_MAX];
     SCOPED(buf_release) struct buf bytes = buf_make(BACKUP_OBJECT_MAX);
     backup_part_name(part->sha256, name);
-    const enum shoal_err rc = t->to == NULL ? SHOAL_ENOTFOUND : t->to->ops->look(t->to, name, why);
+    const enum shoal_err rc = part->is_reused ? SHOAL_OK
+                              : t->to == NULL ? SHOAL_ENOTFOUND
+                                              : t->to->ops->look(t->to, name, why);
     if (rc != SHOAL_ENOTFOUND) {
         return rc;
     }
@@ -235,11 +282,21 @@ static enum shoal_err transfer_part(void *arg, const struct backup_part *part, s
     return SHOAL_OK;
 }
 
+static enum shoal_err find_reused(void *arg, const struct backup_part *part, struct errbuf *why)
+{
+    struct backup_store *store = arg;
+    char name[BACKUP_PART_NAME_MAX];
+    backup_part_name(part->sha256, name);
+    const enum shoal_err rc = part->is_reused ? store->ops->look(store, name, why) : SHOAL_OK;
+    return rc == SHOAL_ENOTFOUND ? refuse_lost(name, why) : rc;
+}
+
 enum shoal_err backup_parts_send(const struct backup_parts *parts, const char *path,
                                  struct backup_store *store, const atomic_bool *cancel,
                                  uint64_t *sent, struct errbuf *why)
 {
     struct part_transfer t = { .to = store, .fd = -1 };
+    TRY(parts->reuses ? backup_parts_each(parts, cancel, find_reused, store, why) : SHOAL_OK);
     enum shoal_err rc = archive_open(path, &t.archive, why);
     rc = rc != SHOAL_OK ? rc : backup_parts_each(parts, cancel, transfer_part, &t, why);
     archive_close(t.archive);
@@ -300,14 +357,37 @@ static void write_part(struct json_writer *w, const void *value)
     JSON_ADD(w, KV_ARRAY(NULL, KV(NULL, part->sha256), KV(NULL, part->bytes)));
 }
 
+static const struct json_key member_keys[] = {
+    { JSON_FIELD("stamp", struct kept_member, stamp) },
+    { JSON_FIELD("xxh3", struct kept_member, checksum) },
+    { JSON_FIELD("bytes", struct kept_member, bytes) },
+    { JSON_FIELD("first_part", struct kept_member, first_part) },
+    { JSON_FIELD("parts", struct kept_member, parts_len) },
+};
+static const struct json_type member_type = { JSON_OBJECT_TYPE(struct kept_member, member_keys) };
+
+/* Damage here would pass into every later backup, and no part's sum would show it. */
+static uint64_t members_sum(const struct backup_parts *p)
+{
+    uint64_t sum = hash64(p->members, p->members_len * sizeof(*p->members));
+    for (size_t i = 0; i < p->len; i++) {
+        sum = hash64_seeded(p->list[i].sha256, DIGEST_HEX_LEN, sum + p->list[i].bytes);
+    }
+    return sum;
+}
+
 enum shoal_err backup_parts_save(const struct backup_parts *parts, struct backup_store *store,
                                  const char *name, struct errbuf *why)
 {
     static const struct json_type part_type = { .size = sizeof(*parts->list), .write = write_part };
-    return store_json_put(store, name,
-                          JSON_KVS(KV("bytes", parts->bytes), KV("sha256", parts->sha256),
-                                   KV_LIST("parts", parts->list, parts->len, part_type)),
-                          why);
+    return store_json_put(
+        store, name,
+        JSON_KVS(KV("bytes", parts->bytes), KV("sha256", parts->sha256),
+                 KV_LIST("parts", parts->list, parts->len, part_type),
+                 KV_IF(parts->reuses, KV("reuses", parts->reuses)),
+                 KV_LIST("members", parts->members, parts->members_len, member_type),
+                 KV("members_xxh3", members_sum(parts))),
+        why);
 }
 
 static bool read_sum(struct json_value v, char out[DIGEST_HEX_LEN + 1])
@@ -332,6 +412,24 @@ static bool read_listed(struct json_value v, uint64_t offset, struct backup_part
            json_u64(item, &out->bytes) && out->bytes <= BACKUP_OBJECT_MAX;
 }
 
+/* Without them, as in the lists of releases before 0.6.0, nothing is reused. */
+static void read_members(struct json_value root, struct backup_parts *out)
+{
+    struct json_value list;
+    struct json_value v;
+    uint64_t sum = 0;
+    if (!json_get(root, "members", &list) || !json_get_u64(root, "members_xxh3", &sum)) {
+        return;
+    }
+    out->members = mem_calloc(json_len(list) + 1, sizeof(*out->members));
+    for (struct json_iter it = json_iter(list); out->members != NULL && json_next(&it, NULL, &v);) {
+        struct kept_member *m = &out->members[out->members_len];
+        out->members_len += json_decode(&member_type, v, NULL, m, NULL) == SHOAL_OK &&
+                            m->first_part <= out->len && m->parts_len <= out->len - m->first_part;
+    }
+    out->members_len = members_sum(out) == sum ? out->members_len : 0;
+}
+
 static bool read_parts(struct json_value root, struct backup_parts *out)
 {
     struct json_value v;
@@ -348,6 +446,8 @@ static bool read_parts(struct json_value root, struct backup_parts *out)
         }
         offset += out->list[out->len++].bytes;
     }
+    out->reuses = json_get(root, "reuses", &v);
+    read_members(root, out);
     return out->list != NULL && offset == out->bytes;
 }
 

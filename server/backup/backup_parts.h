@@ -5,6 +5,7 @@
 
 #include "base/digest.h"
 #include "server/backup/backup_store.h"
+#include "server/snapshot/snapshots.h"
 
 #include <stdatomic.h>
 
@@ -12,6 +13,7 @@ struct backup_part {
     char sha256[DIGEST_HEX_LEN + 1];
     uint64_t offset; /* in the file */
     uint64_t bytes;
+    bool is_reused; /* The file has a hole there. */
 };
 
 struct backup_parts {
@@ -19,10 +21,18 @@ struct backup_parts {
     size_t len;
     char sha256[DIGEST_HEX_LEN + 1]; /* of the whole file */
     uint64_t bytes;
+    struct kept_member *members; /* that have a stamp, ascending by it; mem_free */
+    size_t members_len;
+    /* Some parts were not read, so `sha256` is not the file's. Each part has its own sum, and the
+     * file's manifest has those of the members. */
+    bool reuses;
 };
 
-/* Reads the snapshot's file, which has `sha256`. */
+/* Reads the snapshot's file, which has `sha256`. If it was taken with `reuse`, whose kept members
+ * are those of `earlier`, they get the parts that they have there. Else both are NULL. */
 SHOAL_MUST_CHECK enum shoal_err backup_parts_cut(const char *path, const char *sha256,
+                                                 const struct snapshot_reuse *reuse,
+                                                 const struct backup_parts *earlier,
                                                  struct backup_parts *out, struct errbuf *why);
 /* Calls `each` with every part until one call fails, from up to BACKUP_CALLS_MAX threads. Equal
  * parts never run at once. SHOAL_ECANCELED: `cancel`, which may be NULL, became true. */
@@ -31,7 +41,8 @@ typedef enum shoal_err backup_part_fn(void *arg, const struct backup_part *part,
 SHOAL_MUST_CHECK enum shoal_err backup_parts_each(const struct backup_parts *parts,
                                                   const atomic_bool *cancel, backup_part_fn *each,
                                                   void *arg, struct errbuf *why);
-/* Sends those that the store has not; *sent grows by their bytes. SHOAL_ECANCELED: `cancel`. */
+/* Sends those that the store has not; *sent grows by their bytes. SHOAL_ECANCELED: `cancel`.
+ * SHOAL_ECORRUPT: it has lost one that is reused, and nothing was sent. */
 SHOAL_MUST_CHECK enum shoal_err backup_parts_send(const struct backup_parts *parts,
                                                   const char *path, struct backup_store *store,
                                                   const atomic_bool *cancel, uint64_t *sent,

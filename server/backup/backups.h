@@ -11,9 +11,10 @@
  *     restored/<cluster>            a cluster that has got keys from the store (backup_owner.h)
  *
  * A snapshot is cut where its members begin, and the state of a shard also by its content. So what
- * has not changed has the same parts, and a backup sends only what no earlier one has. A backup is
- * begun in the index before its first part is sent. One that did not come to its end is removed by
- * the next.
+ * has not changed has the same parts, and a backup sends only what no earlier one has. It does not
+ * even read a member that has the stamp which it had in the last backup (shard/snapshot.h). A
+ * backup is begun in the index before its first part is sent. One that did not come to its end is
+ * removed by the next.
  *
  * A collection that cannot be saved is named in the backup, which takes over its last good copy. A
  * process may have a store for each zone (backup_target.h). Each has its own index and schedule,

@@ -4,6 +4,7 @@
 #include "server/backup/backups_private.h"
 #include "server/backup/sleep_store.h"
 #include "server/backup/store_sharing.h"
+#include "server/directory/directory_version.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -168,19 +169,42 @@ static void close_gap(struct backup *backup, size_t n)
 
 /* --- one collection --------------------------------------------------------------------------- */
 
-static enum shoal_err send_collection(struct backup_job *job, size_t i, const char *path,
-                                      const char *sha256, struct errbuf *why)
+/* Loads the parts that the n-th collection has in the latest earlier backup of the same line.
+ * *found is its entry there, or NULL. */
+static enum shoal_err load_last_copy(const struct backup_job *job, size_t n,
+                                     const struct backup_collection **found,
+                                     struct backup_parts *parts, struct errbuf *why)
+{
+    const struct backups_work *work = job->work;
+    const struct slice name = slice_from_str(job->backup->collections[n].name);
+    *found = NULL;
+    for (size_t i = work->index.len - 1; i-- > 0 && *found == NULL;) {
+        const struct backup *earlier = &work->index.list[i];
+        const struct backup_collection *c = backup_find(earlier, name);
+        char object[BACKUP_OBJECT_NAME_MAX];
+        if (c == NULL || !earlier->is_whole || !backup_owner_may_prune(&work->owner, earlier)) {
+            continue;
+        }
+        backup_object(earlier, (size_t)(c - earlier->collections), object);
+        const enum shoal_err rc = backup_parts_load(work->store, object, parts, why);
+        TRY(rc == SHOAL_ENOTFOUND || rc == SHOAL_ECORRUPT ? SHOAL_OK : rc);
+        *found = rc == SHOAL_OK ? c : NULL;
+        err_clear(why);
+    }
+    return SHOAL_OK;
+}
+
+static enum shoal_err send_parts(struct backup_job *job, size_t i, const char *path,
+                                 const struct backup_parts *parts, struct errbuf *why)
 {
     char object[BACKUP_OBJECT_NAME_MAX];
-    SCOPED(backup_parts_release) struct backup_parts parts = { .list = NULL };
     backup_object(job->backup, i, object);
-    TRY(backup_parts_cut(path, sha256, &parts, why));
     job->is_store_at_fault = true; /* until the parts are sent */
-    TRY(backup_parts_save(&parts, job->work->store, object, why));
-    TRY(backup_parts_send(&parts, path, job->work->store, &job->target->all->stopping, &job->sent,
+    TRY(backup_parts_save(parts, job->work->store, object, why));
+    TRY(backup_parts_send(parts, path, job->work->store, &job->target->all->stopping, &job->sent,
                           why));
     job->is_store_at_fault = false;
-    job->backup->collections[i].bytes = parts.bytes;
+    job->backup->collections[i].bytes = parts->bytes;
     return SHOAL_OK;
 }
 
@@ -210,23 +234,51 @@ static bool is_dropped(const struct backup_job *job, const char *name)
     return catalog_map_find(m, slice_from_str(name)) == NULL;
 }
 
-static enum shoal_err take_and_send(struct backup_job *job, size_t i, struct errbuf *why)
+/* What is unchanged since `earlier` is not read. */
+static enum shoal_err take_and_send(struct backup_job *job, size_t i,
+                                    const struct backup_parts *earlier, struct errbuf *why)
 {
-    const struct backups_config *config = job->config;
+    struct snapshots *snapshots = job->config->snapshots;
+    const struct disk *disk = job->config->disk;
     const struct slice name = slice_from_str(job->backup->collections[i].name);
     const uint64_t deadline_ns = job->work->deadline_ns;
+    struct snapshot_reuse reuse = { earlier->members, earlier->members_len,
+                                    buf_make(BACKUP_OBJECT_MAX) };
+    SCOPED(backup_parts_release) struct backup_parts parts = { .list = NULL };
     struct snapshot_file file;
     char path[DISK_PATH_MAX];
-    enum shoal_err rc = snapshots_take(config->snapshots, name, deadline_ns, path, &file, why);
+    enum shoal_err rc = snapshots_take(snapshots, name, &reuse, deadline_ns, path, &file, why);
     if (rc == SHOAL_ENOTFOUND && !is_dropped(job, name.data)) { /* It was made anew just now. */
-        rc = snapshots_take(config->snapshots, name, deadline_ns, path, &file, why);
+        rc = snapshots_take(snapshots, name, &reuse, deadline_ns, path, &file, why);
     }
-    if (rc != SHOAL_OK) {
+    if (rc == SHOAL_OK) {
+        rc = backup_parts_cut(path, file.sha256, &reuse, earlier, &parts, why);
+        rc = rc == SHOAL_OK ? send_parts(job, i, path, &parts, why) : rc;
+        (void)disk->remove_file(disk->arg, path, NULL); /* A start removes it too. */
+    }
+    buf_release(&reuse.stamps);
+    return rc;
+}
+
+/* Gateways before 0.6.0 cannot restore a backup that reuses parts. If the store has lost one of
+ * them, all is read again. */
+static enum shoal_err save_changes(struct backup_job *job, size_t i, struct errbuf *why)
+{
+    const struct backup_collection *found = NULL;
+    SCOPED(backup_parts_release) struct backup_parts earlier = { .list = NULL };
+    job->is_store_at_fault = true;
+    if (directory_version(job->config->directory) >= CLUSTER_0_6) {
+        TRY(load_last_copy(job, i, &found, &earlier, why));
+    }
+    job->is_store_at_fault = false;
+    const enum shoal_err rc = take_and_send(job, i, &earlier, why);
+    if (rc != SHOAL_ECORRUPT || !job->is_store_at_fault || earlier.members_len == 0) {
         return rc;
     }
-    rc = send_collection(job, i, path, file.sha256, why);
-    (void)config->disk->remove_file(config->disk->arg, path, NULL); /* A start removes it too. */
-    return rc;
+    log_warn("a backup reads a whole collection again", LOG_ERR(rc, why));
+    err_clear(why);
+    job->is_store_at_fault = false;
+    return take_and_send(job, i, &(struct backup_parts){ .list = NULL }, why);
 }
 
 static enum shoal_err save_collection(struct backup_job *job, size_t i, struct errbuf *why)
@@ -249,7 +301,7 @@ static enum shoal_err save_collection(struct backup_job *job, size_t i, struct e
             return rc;
         }
     }
-    return take_and_send(job, i, why);
+    return save_changes(job, i, why);
 }
 
 /* Names the collections from `from` on in the index, and then stores them. A backup of all goes on
@@ -299,29 +351,17 @@ static enum shoal_err save_successors(struct backup_job *job, struct errbuf *why
 
 /* --- last good copies ------------------------------------------------------------------------- */
 
-/* Gives the n-th collection the parts that it has in the latest earlier backup of the same line. */
+/* Gives the n-th collection its last copy, if it has one. */
 static enum shoal_err take_over(struct backup_job *job, size_t n, struct errbuf *why)
 {
-    const struct backups_work *work = job->work;
-    struct backup_collection *kept = &job->backup->collections[n];
-    for (size_t i = work->index.len - 1; i-- > 0;) {
-        const struct backup *earlier = &work->index.list[i];
-        const struct backup_collection *c = backup_find(earlier, slice_from_str(kept->name));
-        char object[BACKUP_OBJECT_NAME_MAX];
-        SCOPED(backup_parts_release) struct backup_parts parts = { .list = NULL };
-        if (c == NULL || !earlier->is_whole || !backup_owner_may_prune(&work->owner, earlier)) {
-            continue;
-        }
-        backup_object(earlier, (size_t)(c - earlier->collections), object);
-        const enum shoal_err rc = backup_parts_load(work->store, object, &parts, why);
-        if (rc == SHOAL_ENOTFOUND || rc == SHOAL_ECORRUPT) {
-            continue;
-        }
-        TRY(rc);
+    const struct backup_collection *found = NULL;
+    char object[BACKUP_OBJECT_NAME_MAX];
+    SCOPED(backup_parts_release) struct backup_parts parts = { .list = NULL };
+    TRY(load_last_copy(job, n, &found, &parts, why));
+    if (found != NULL) {
         backup_object(job->backup, n, object);
-        TRY(backup_parts_save(&parts, work->store, object, why));
-        *kept = *c;
-        break;
+        TRY(backup_parts_save(&parts, job->work->store, object, why));
+        job->backup->collections[n] = *found;
     }
     return SHOAL_OK;
 }

@@ -174,8 +174,8 @@ static enum shoal_err recover(const struct run *r, struct restore_item *item,
         rc = backup_parts_fetch(parts, store, path, &r->plan->backups->targets.stopping, why);
         if (rc == SHOAL_OK) {
             rc = snapshots_recover(config->snapshots, slice_from_str(item->name), SNAPSHOT_WHOLE,
-                                   path, slice_from_str(parts->sha256), r->deadline_ns, &warning,
-                                   why);
+                                   path, slice_from_str(parts->reuses ? "" : parts->sha256),
+                                   r->deadline_ns, &warning, why);
         }
         (void)config->disk->remove_file(config->disk->arg, path, NULL); /* A start does so too. */
     }

@@ -111,7 +111,7 @@ enum shoal_err sleep_store_send(struct sleep_store *s, uint64_t earlier, const c
     SCOPED(backup_parts_release) struct backup_parts parts = { .list = NULL };
     struct sleep_store from = sleep_store_make(s->inner, earlier);
     struct part_reuse reuse = { .store = s, .earlier = &from };
-    TRY(backup_parts_cut(path, sha256, &parts, why));
+    TRY(backup_parts_cut(path, sha256, NULL, NULL, &parts, why));
     TRY(backup_parts_save(&parts, &s->base, PARTS, why));
     TRY(backup_parts_each(&parts, cancel, reuse_part, &reuse, why));
     TRY(backup_parts_send(&parts, path, &s->base, cancel, sent, why));

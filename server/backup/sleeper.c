@@ -80,7 +80,7 @@ static enum shoal_err send_closed(struct sleeper *s, const struct catalog_collec
     char path[DISK_PATH_MAX];
     uint64_t earlier = 0;
     TRY(sleep_sync_find_last(s->target, c->name, &earlier, why));
-    TRY(snapshots_take(config->snapshots, name, deadline_ns, path, &file, why));
+    TRY(snapshots_take(config->snapshots, name, NULL, deadline_ns, path, &file, why));
     const enum shoal_err rc =
         revision_of(s, name) == revision
             ? sleep_store_send(&store, earlier, path, file.sha256, s->stopping, sent, why)

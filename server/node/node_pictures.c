@@ -31,7 +31,7 @@ struct node_pictures {
 static void write_member(struct json_writer *w, const void *value)
 {
     const struct snapshot_member *m = value;
-    JSON_ADD(w, KV_ARRAY(NULL, KV(NULL, m->segment), KV(NULL, m->bytes)));
+    JSON_ADD(w, KV_ARRAY(NULL, KV(NULL, m->segment), KV(NULL, m->bytes), KV(NULL, m->stamp)));
 }
 
 static enum shoal_err read_member(struct json_reader *r, const struct json_key *key,
@@ -44,6 +44,9 @@ static enum shoal_err read_member(struct json_reader *r, const struct json_key *
                       json_u64(number, &out->segment) && json_next(&it, NULL, &number) &&
                       json_u64(number, &out->bytes);
     (void)key;
+    if (!fits || !json_next(&it, NULL, &number) || !json_u64(number, &out->stamp)) {
+        out->stamp = 0;
+    }
     return fits ? SHOAL_OK : json_wrong(r, v, "two numbers");
 }
 
@@ -105,8 +108,8 @@ void node_pictures_free(struct node_pictures *ps)
 /* --- use ------------------------------------------------------------------------------ */
 
 enum shoal_err node_picture_begin(struct node_pictures *ps, struct shard *shard,
-                                  const atomic_bool *cancel, uint64_t *picture,
-                                  struct snapshot_info *info, struct errbuf *why)
+                                  const struct snapshot_known *known, const atomic_bool *cancel,
+                                  uint64_t *picture, struct snapshot_info *info, struct errbuf *why)
 {
     char path[DISK_PATH_MAX];
     *picture = 0;
@@ -114,8 +117,8 @@ enum shoal_err node_picture_begin(struct node_pictures *ps, struct shard *shard,
     TRY_ALLOC(p);
     TRY(node_path(path, why, "%s/picture-%" PRIu64, ps->scratch, ps->next_path++));
     TRY(ps->config.disk->make_dir(ps->config.disk->arg, ps->scratch, why));
-    TRY(shard_snapshot_begin(shard, path, cancel != NULL ? cancel : &ps->cancel, &p->snapshot,
-                             why));
+    TRY(shard_snapshot_begin(shard, path, known, cancel != NULL ? cancel : &ps->cancel,
+                             &p->snapshot, why));
     p->id = rand_u64(ps->config.rand);
     p->used_ns = now_ns(ps);
     SCOPED_LOCK(&ps->mutex);

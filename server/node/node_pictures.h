@@ -19,7 +19,8 @@
 /* A picture that nobody reads any more is ended after this. */
 #define NODE_PICTURE_IDLE_MS 120000u
 
-/* The key of a picture's members in a message: [[segment, bytes], ...], the state (0) first. */
+/* The key of a picture's members in a message: [[segment, bytes, stamp], ...], the state (0) first.
+ * Releases before 0.6.0 have no stamps. */
 #define NODE_PICTURE_MEMBERS(s, list, len)                              \
     JSON_FIELD_LIST("members", s, list, len, node_picture_member_type), \
         .required = true, .min = 1, .max = SNAPSHOT_MEMBERS_MAX
@@ -42,8 +43,9 @@ void node_pictures_stop(struct node_pictures *ps);
 void node_pictures_free(struct node_pictures *ps); /* no call is under way; NULL is fine */
 
 /* *info is the picture's: valid until it ends. SHOAL_EBUSY: too many at once. `cancel` ends it
- * with SHOAL_ECANCELED; NULL: node_pictures_stop does. */
+ * with SHOAL_ECANCELED; NULL: node_pictures_stop does. `known` as in shard_snapshot_begin. */
 SHOAL_MUST_CHECK enum shoal_err node_picture_begin(struct node_pictures *ps, struct shard *shard,
+                                                   const struct snapshot_known *known,
                                                    const atomic_bool *cancel, uint64_t *picture,
                                                    struct snapshot_info *info, struct errbuf *why);
 /* SHOAL_ENOTFOUND: it has ended. */

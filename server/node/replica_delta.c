@@ -87,7 +87,7 @@ enum shoal_err replica_delta_index(struct replica_delta *d, struct shard *shard,
                                    struct errbuf *why)
 {
     struct snapshot_info info;
-    TRY(shard_snapshot_begin(shard, scratch, cancel, &d->own, why));
+    TRY(shard_snapshot_begin(shard, scratch, NULL, cancel, &d->own, why));
     shard_snapshot_info(d->own, &info);
     buf_init(&d->own_parts, SIZE_MAX / 2); /* It takes 0.3 % of the shard. */
     struct member_cut c = { .delta = d, .cancel = cancel };

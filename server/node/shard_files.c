@@ -21,6 +21,7 @@ _Static_assert(SHARD_FILES_PIECE <= WIRE_PIECE_MAX, "a piece fits a message");
 struct picture_request {
     uint64_t shard;
     struct sleep_turn wanted;
+    struct snapshot_known known;
 };
 
 static enum shoal_err answer_snapshot(void *node, struct rpc_call *call, struct errbuf *why)
@@ -35,7 +36,8 @@ static enum shoal_err answer_snapshot(void *node, struct rpc_call *call, struct 
         TRY(node__check_zones(h, call->exchange->zone, false, why));
     }
     TRY(node_sleep_catch_up(h, request->wanted, call->deadline_ns, why));
-    TRY(node_picture_begin(n->pictures, node_shard_get(h), NULL, &out->id, &info, why));
+    TRY(node_picture_begin(n->pictures, node_shard_get(h), &request->known, NULL, &out->id, &info,
+                           why));
     out->turn = request->wanted.turn;
     out->applied = info.applied;
     out->points = info.points;
@@ -50,6 +52,8 @@ static const struct json_key request_keys[] = {
     { JSON_FIELD("shard", struct picture_request, shard), .required = true },
     { JSON_FIELD("turn", struct picture_request, wanted.turn) },
     { JSON_FIELD("closed", struct picture_request, wanted.is_closed) },
+    { JSON_FIELD("salt", struct picture_request, known.salt) },
+    { JSON_FIELD_LIST("known", struct picture_request, known.stamps, known.len, json_u64_type) },
 };
 static const struct json_type request_type = { JSON_OBJECT_TYPE(struct picture_request,
                                                                 request_keys) };
@@ -149,7 +153,7 @@ static enum shoal_err pass_piece(struct shard_files *f, enum wire_kind kind,
 enum shoal_err shard_files_begin(struct shard_files *f, uint64_t shard, struct shard_picture *out,
                                  struct errbuf *why)
 {
-    const struct picture_request request = { shard, f->turn };
+    const struct picture_request request = { shard, f->turn, f->known };
     struct arena arena = arena_make(REPLY_ARENA_MAX);
     const struct rpc_call call = { &node_snapshot_rpc, &request, out, .arena = &arena };
     *out = (struct shard_picture){ 0 };

@@ -20,12 +20,13 @@ struct shard_files {
     const struct clock *clock;
     uint64_t deadline_ns;
     struct sleep_turn turn; /* that the shard must have when its picture begins */
+    struct snapshot_known known;
 };
 
 struct shard_picture {
     uint64_t id;
     uint64_t applied, points;
-    uint64_t turn;                   /* that was heeded; an earlier version heeds none */
+    uint64_t turn; /* that was heeded; an earlier version heeds none */
     struct snapshot_member *members;
     size_t members_len;
     struct arena arena; /* has the members; shard_files_end releases it */

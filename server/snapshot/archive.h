@@ -62,6 +62,10 @@ SHOAL_MUST_CHECK enum shoal_err archive_put_member(struct archive_writer *w,
                                                    struct errbuf *why);
 SHOAL_MUST_CHECK enum shoal_err archive_put(struct archive_writer *w, const void *data, size_t len,
                                             struct errbuf *why);
+/* In the place of those bytes: leaves a hole, and lists the checksum that they have. The caller
+ * has them elsewhere, and the sum of the whole file means nothing then. */
+SHOAL_MUST_CHECK enum shoal_err archive_skip(struct archive_writer *w, uint64_t checksum,
+                                             struct errbuf *why);
 /* Writes the manifest and syncs; the file stays. *bytes and sha256 are of the whole file. */
 SHOAL_MUST_CHECK enum shoal_err archive_finish(struct archive_writer *w, uint64_t *bytes,
                                                char sha256[DIGEST_HEX_LEN + 1], struct errbuf *why);

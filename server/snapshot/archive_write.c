@@ -88,10 +88,10 @@ static void end_collection(struct archive_writer *w)
     w->in_collection = false;
 }
 
-static void list_member(struct archive_writer *w)
+static void list_member(struct archive_writer *w, uint64_t xxh3)
 {
     char checksum[24];
-    (void)snprintf(checksum, sizeof(checksum), "%016" PRIx64, hash64_value(&w->checksum));
+    (void)snprintf(checksum, sizeof(checksum), "%016" PRIx64, xxh3);
     JSON_PUT(&w->json, KV("name", w->name), KV("bytes", w->member_bytes), KV("xxh3", checksum));
 }
 
@@ -190,8 +190,18 @@ enum shoal_err archive_put(struct archive_writer *w, const void *data, size_t le
     if (w->left > 0) {
         return SHOAL_OK;
     }
-    list_member(w);
+    list_member(w, hash64_value(&w->checksum));
     return put_padding(w, w->member_bytes, why);
+}
+
+enum shoal_err archive_skip(struct archive_writer *w, uint64_t checksum, struct errbuf *why)
+{
+    w->bytes += w->left + tar_padding(w->left);
+    w->left = 0;
+    list_member(w, checksum);
+    return lseek(w->fd, (off_t)w->bytes, SEEK_SET) >= 0
+               ? SHOAL_OK
+               : err_errno(why, errno, "cannot write %s", w->path);
 }
 
 static enum shoal_err put_manifest(struct archive_writer *w, struct errbuf *why)

@@ -1,5 +1,7 @@
+#include "base/hash.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/order.h"
 #include "base/rand.h"
 #include "server/catalog/catalog_split.h"
 #include "server/catalog/refusals.h"
@@ -10,6 +12,7 @@
 #include <assert.h>
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <sys/stat.h>
 
 /* How often a file is begun because a collection changed under it. */
@@ -27,7 +30,8 @@ struct taking {
     struct snapshots *s;
     struct catalog_map *map; /* from when the present collection was begun */
     struct archive_writer *w;
-    char *room; /* of a piece */
+    char *room;                   /* of a piece */
+    struct snapshot_reuse *reuse; /* may be NULL */
     uint64_t deadline_ns;
     uint64_t points;
     size_t only;               /* the number of the one shard to take, or SNAPSHOT_WHOLE */
@@ -79,23 +83,33 @@ void snapshots__files_release(struct shard_files *f)
     *f = (struct shard_files){ .node = NULL };
 }
 
+const struct kept_member *snapshots_find_kept(const struct snapshot_reuse *r, uint64_t stamp)
+{
+    return r == NULL || r->kept_len == 0 || stamp == 0
+               ? NULL
+               : bsearch(&stamp, r->kept, r->kept_len, sizeof(*r->kept), order_u64);
+}
+
 /* *of_node: it was the node that failed, rather than the file. */
 static enum shoal_err copy_member(struct taking *t, struct shard_files *f,
                                   const struct shard_picture *p, size_t member, bool *of_node,
                                   struct errbuf *why)
 {
-    const uint64_t bytes = p->members[member].bytes;
+    const struct snapshot_member *m = &p->members[member];
+    const struct kept_member *kept = snapshots_find_kept(t->reuse, m->stamp);
+    const uint64_t bytes = kept != NULL ? kept->bytes : m->bytes;
     size_t n = 0;
-    enum shoal_err rc = archive_put_member(t->w, &p->members[member], why);
-    if (rc != SHOAL_OK) {
-        return rc;
+    TRY(t->reuse != NULL ? buf_append(&t->reuse->stamps, &m->stamp, sizeof(m->stamp)) : SHOAL_OK);
+    TRY(archive_put_member(t->w, &(struct snapshot_member){ m->segment, bytes, m->stamp }, why));
+    if (kept != NULL) {
+        return archive_skip(t->w, kept->checksum, why);
     }
     for (uint64_t at = 0; at < bytes; at += n) {
         if (atomic_load(&t->s->stop)) {
             return err_set(why, SHOAL_ECANCELED, "the server is stopping");
         }
         n = bytes - at < SHARD_FILES_PIECE ? (size_t)(bytes - at) : SHARD_FILES_PIECE;
-        rc = shard_files_read(f, p, member, at, t->room, n, why);
+        const enum shoal_err rc = shard_files_read(f, p, member, at, t->room, n, why);
         if (rc != SHOAL_OK) {
             *of_node = true;
             return rc;
@@ -117,18 +131,27 @@ static enum shoal_err copy_picture(struct taking *t, struct shard_files *f,
     return rc;
 }
 
-/* One picture at a time: it keeps segments that are merged away meanwhile. */
-static enum shoal_err take_from(struct taking *t, const struct catalog_shard *shard, uint64_t node,
-                                bool *of_node, struct errbuf *why)
+/* One picture at a time: it keeps segments that are merged away meanwhile. A member's header has
+ * the shard's number, so that is in the salt, beside the replica. */
+static enum shoal_err take_from(struct taking *t, const struct catalog_shard *shard, size_t number,
+                                uint64_t node, bool *of_node, struct errbuf *why)
 {
     struct shard_files f;
     struct shard_picture p = { 0 };
+    const size_t kept_len = t->reuse != NULL ? t->reuse->kept_len : 0;
+    SCOPED(mem_free) uint64_t *stamps = mem_array(kept_len + 1, sizeof(*stamps));
+    TRY_ALLOC(stamps);
+    for (size_t i = 0; i < kept_len; i++) {
+        stamps[i] = t->reuse->kept[i].stamp;
+    }
     *of_node = true;
     enum shoal_err rc = snapshots__files(t->s, t->map, node, t->deadline_ns, &f, why);
     if (rc != SHOAL_OK) {
         return rc;
     }
     f.turn = t->turn;
+    f.known = (struct snapshot_known){ hash64_seeded(&node, sizeof(node), number), stamps,
+                                       kept_len };
     rc = shard_files_begin(&f, shard->id, &p, why);
     if (rc == SHOAL_OK && p.turn != t->turn.turn) {
         rc = err_set(why, SHOAL_EUNSUPPORTED, "a node runs an earlier version; upgrade it first");
@@ -226,7 +249,7 @@ static enum shoal_err take_shard(struct taking *t, const struct catalog_collecti
     for (size_t i = 0; i < len && !t->again && !t->is_outdated; i++) {
         bool of_node = false;
         err_clear(why);
-        rc = take_from(t, shard, nodes[i], &of_node, why);
+        rc = take_from(t, shard, number, nodes[i], &of_node, why);
         if (rc == SHOAL_OK || !of_node) {
             return rc;
         }
@@ -315,15 +338,18 @@ static enum shoal_err write_archive(struct taking *t, struct slice collection, c
     SCOPED(archive_writer_free) struct archive_writer *w = NULL;
     TRY(archive_writer_new(tmp, now_s, &w, why));
     t->w = w;
+    if (t->reuse != NULL) {
+        buf_reset(&t->reuse->stamps);
+    }
     TRY(take_all(t, collection, why));
     return archive_finish(w, &out->bytes, out->sha256, why);
 }
 
 static enum shoal_err take(struct snapshots *s, struct slice collection, size_t shard,
-                           uint64_t deadline_ns, char path[DISK_PATH_MAX],
-                           struct snapshot_file *out, struct errbuf *why)
+                           struct snapshot_reuse *reuse, uint64_t deadline_ns,
+                           char path[DISK_PATH_MAX], struct snapshot_file *out, struct errbuf *why)
 {
-    struct taking t = { .s = s, .deadline_ns = deadline_ns, .only = shard };
+    struct taking t = { .s = s, .deadline_ns = deadline_ns, .only = shard, .reuse = reuse };
     *out = (struct snapshot_file){ .bytes = 0 };
     enum shoal_err rc = snapshots_upload_path(s, path, why);
     if (rc != SHOAL_OK) {
@@ -346,11 +372,12 @@ static enum shoal_err take(struct snapshots *s, struct slice collection, size_t 
     return rc;
 }
 
-enum shoal_err snapshots_take(struct snapshots *s, struct slice collection, uint64_t deadline_ns,
+enum shoal_err snapshots_take(struct snapshots *s, struct slice collection,
+                              struct snapshot_reuse *reuse, uint64_t deadline_ns,
                               char path[DISK_PATH_MAX], struct snapshot_file *out,
                               struct errbuf *why)
 {
-    return take(s, collection, SNAPSHOT_WHOLE, deadline_ns, path, out, why);
+    return take(s, collection, SNAPSHOT_WHOLE, reuse, deadline_ns, path, out, why);
 }
 
 enum shoal_err snapshots_create(struct snapshots *s, struct slice collection, size_t shard,
@@ -358,7 +385,7 @@ enum shoal_err snapshots_create(struct snapshots *s, struct slice collection, si
 {
     char tmp[DISK_PATH_MAX];
     char path[DISK_PATH_MAX];
-    TRY(take(s, collection, shard, deadline_ns, tmp, out, why));
+    TRY(take(s, collection, shard, NULL, deadline_ns, tmp, out, why));
     snapshots__name(s, collection, shard, out->name);
     TRY(snapshots__keep(s, collection, tmp, out->name, out->sha256, path, why));
     struct stat st;

@@ -115,7 +115,7 @@ static void take(struct shard *s, struct picture *out)
     struct shard_snapshot *p = NULL;
     struct snapshot_info info;
     (void)snprintf(scratch, sizeof(scratch), "%s/scratch", dir);
-    require(shard_snapshot_begin(s, scratch, NULL, &p, NULL) == SHOAL_OK);
+    require(shard_snapshot_begin(s, scratch, NULL, NULL, &p, NULL) == SHOAL_OK);
     shard_snapshot_info(p, &info);
     require(info.members_len > 1 && info.members_len <= MEMBERS_MAX);
     out->len = info.members_len;

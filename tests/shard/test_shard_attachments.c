@@ -81,7 +81,7 @@ static struct buf dump(struct rig *r)
     struct snapshot_info info;
     struct buf bytes;
     buf_init(&bytes, DUMP_MAX);
-    assert_int_equal(shard_snapshot_begin(r->shard, in_shard(r, "scratch"), NULL, &p, NULL),
+    assert_int_equal(shard_snapshot_begin(r->shard, in_shard(r, "scratch"), NULL, NULL, &p, NULL),
                      SHOAL_OK);
     shard_snapshot_info(p, &info);
     assert_int_equal(buf_reserve(&bytes, info.members[0].bytes), SHOAL_OK);
@@ -215,8 +215,9 @@ static void test_a_damaged_file_is_named_by_all_who_read_it(void **state)
         assert_int_equal(fetch(r, 0, &why), SHOAL_ECORRUPT);
         assert_int_equal(fetch(r, 1, &why), SHOAL_OK);
         assert_int_equal(shard_digest(r->shard, rig_deadline(), &digest, &why), SHOAL_ECORRUPT);
-        assert_int_equal(shard_snapshot_begin(r->shard, in_shard(r, "scratch"), NULL, &p, &why),
-                         SHOAL_ECORRUPT);
+        assert_int_equal(
+            shard_snapshot_begin(r->shard, in_shard(r, "scratch"), NULL, NULL, &p, &why),
+            SHOAL_ECORRUPT);
     }
     rig_delete(r, point_id_num(0));
     rig_reopen(r);

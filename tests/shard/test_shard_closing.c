@@ -43,7 +43,7 @@ static void take_snapshot(struct fixture *f, struct shard *shard, struct shard_s
 {
     char scratch[DISK_PATH_MAX + 32];
     snprintf(scratch, sizeof(scratch), "%s/scratch", f->rig.dir.path);
-    f->rc = shard_snapshot_begin(shard, scratch, NULL, out, NULL);
+    f->rc = shard_snapshot_begin(shard, scratch, NULL, NULL, out, NULL);
 }
 
 /* As a thread of low priority may, it gets to run only when the shard is closing. */

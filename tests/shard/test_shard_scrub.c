@@ -224,10 +224,10 @@ static void test_a_picture_waits_for_a_damaged_index(void **state)
     (void)snprintf(scratch, sizeof(scratch), "%s/scratch", w->dir.path);
     stop_scrubbing(w);
     damage(w, SPACE_CODES, seen);
-    assert_int_equal(shard_snapshot_begin(w->shard, scratch, NULL, &p, &why), SHOAL_EBUSY);
+    assert_int_equal(shard_snapshot_begin(w->shard, scratch, NULL, NULL, &p, &why), SHOAL_EBUSY);
     assert_non_null(strstr(why.text, "built anew"));
     world_await_green(w);
-    assert_int_equal(shard_snapshot_begin(w->shard, scratch, NULL, &p, &why), SHOAL_OK);
+    assert_int_equal(shard_snapshot_begin(w->shard, scratch, NULL, NULL, &p, &why), SHOAL_OK);
     shard_snapshot_end(p);
 }
 

@@ -59,7 +59,7 @@ static struct shard_snapshot *begin(struct world *w)
 {
     struct errbuf why = { 0 };
     struct shard_snapshot *p = NULL;
-    if (shard_snapshot_begin(w->shard, scratch(w), NULL, &p, &why) != SHOAL_OK) {
+    if (shard_snapshot_begin(w->shard, scratch(w), NULL, NULL, &p, &why) != SHOAL_OK) {
         fail_msg("%s", why.text);
     }
     return p;
@@ -412,7 +412,8 @@ static void test_damaged_segment_makes_no_picture(void **state)
     fseek(file, 5 * 4096, SEEK_SET);
     assert_int_equal(fwrite(page, 1, sizeof(page), file), sizeof(page));
     fclose(file);
-    assert_int_equal(shard_snapshot_begin(w->shard, scratch(w), NULL, &p, &why), SHOAL_ECORRUPT);
+    assert_int_equal(shard_snapshot_begin(w->shard, scratch(w), NULL, NULL, &p, &why),
+                     SHOAL_ECORRUPT);
     assert_null(p);
     assert_non_null(strstr(why.text, "checksum"));
 }
@@ -437,7 +438,7 @@ static void test_cancelled_leaves_nothing(void **state)
     atomic_bool cancel = true;
     fill(w, 300);
     const size_t files = files_of_world(w);
-    assert_int_equal(shard_snapshot_begin(w->shard, scratch(w), &cancel, &snapshot, &why),
+    assert_int_equal(shard_snapshot_begin(w->shard, scratch(w), NULL, &cancel, &snapshot, &why),
                      SHOAL_ECANCELED);
     assert_int_equal(files_of_world(w), files);
     take(w, &p);
@@ -466,7 +467,7 @@ static void test_failed_allocations_leave_nothing(void **state)
     enum shoal_err rc = SHOAL_ENOMEM; /* what leaks is found at the end */
     for (long nth = 0; rc == SHOAL_ENOMEM && nth < ALLOCS_MAX; nth++) {
         test_heap_fail_at(nth);
-        rc = shard_snapshot_begin(w->shard, scratch(w), NULL, &snapshot, &why);
+        rc = shard_snapshot_begin(w->shard, scratch(w), NULL, NULL, &snapshot, &why);
         (void)test_heap_fail_never();
         assert_int_equal(files_of_world(w), files);
     }

@@ -303,7 +303,7 @@ static inline void points_take_picture(struct points *p, uint64_t number)
     char scratch[sizeof(p->dir) + 16];
     points_drop_picture(p);
     (void)snprintf(scratch, sizeof(scratch), "%s-scratch", p->dir);
-    MUST(shard_snapshot_begin(p->shard, scratch, NULL, &p->picture, why));
+    MUST(shard_snapshot_begin(p->shard, scratch, NULL, NULL, &p->picture, why));
     p->picture_number = number;
 }
 

@@ -39,7 +39,8 @@ static uint64_t begin(void)
 {
     struct snapshot_info info;
     uint64_t id = 0;
-    assert_int_equal(node_picture_begin(f.pictures, f.w->shard, NULL, &id, &info, NULL), SHOAL_OK);
+    assert_int_equal(node_picture_begin(f.pictures, f.w->shard, NULL, NULL, &id, &info, NULL),
+                     SHOAL_OK);
     assert_int_equal(info.points, 100);
     return id;
 }
@@ -76,7 +77,7 @@ static void test_so_many_at_once(void **state)
     for (size_t i = 0; i < NODE_PICTURES_MAX; i++) {
         ids[i] = begin();
     }
-    assert_int_equal(node_picture_begin(f.pictures, f.w->shard, NULL, &more, &info, NULL),
+    assert_int_equal(node_picture_begin(f.pictures, f.w->shard, NULL, NULL, &more, &info, NULL),
                      SHOAL_EBUSY);
     node_picture_end(f.pictures, ids[0]);
     assert_int_equal(read_some(ids[0]), SHOAL_ENOTFOUND);
