@@ -3,9 +3,9 @@ beside them. Times are the server's CPU time over REST, unless a row says "wall"
 
     writes.py --size 200000 --other OTHER/shoald --edge
 
-The points are those of kinds_points.py without sparse vectors, with five payload indexes, in batches
-of 100. Short operations of two builds are measured in turns. Qdrant Edge loads the same points in
-this process, with the graph of kinds_engines.py; only its own calls are timed.
+The points are those of kinds_points.py without sparse vectors, with five payload indexes, in
+batches of 100. Short operations of two builds are measured in turns. Qdrant Edge loads the same
+points in this process, with the graph of kinds_engines.py; only its own calls are timed.
 """
 
 from __future__ import annotations
@@ -135,8 +135,9 @@ class Build:
     def create_index(self, field: str, kind: str) -> None:
         self.server.call("DELETE", f"{PATH}/index/{field}?wait=true")
         self.connection.close()
-        creation = threading.Thread(target=self.server.call, args=(
-            "PUT", f"{PATH}/index?wait=true&timeout=900", {"field_name": field, "field_schema": kind}))
+        index = {"field_name": field, "field_schema": kind}
+        creation = threading.Thread(target=self.server.call,
+                                    args=("PUT", f"{PATH}/index?wait=true&timeout=900", index))
         times = [time.monotonic()]
         creation.start()
         while creation.is_alive():
@@ -207,7 +208,7 @@ def main() -> None:
         if args.edge:
             ours = builds[0].figures["load until green, for a point, ms"][0]
             edge = edge_load_ms(Path(work, "edge"), points, args.size)
-            say(f"{'the load beside Qdrant Edge, ms':<48}{ours:12.3f}{edge:12.3f}{ours / edge:12.3f}")
+            say(f"{'load beside Qdrant Edge, ms':<48}{ours:12.3f}{edge:12.3f}{ours / edge:12.3f}")
 
 
 if __name__ == "__main__":

@@ -8,7 +8,7 @@
 #define RETRY_MS 1000U
 #define POLL_MS 5U
 
-struct filling {
+struct fill_step {
     struct shard *s;
     struct field_index fields;
     unsigned pieces_max;
@@ -24,7 +24,7 @@ static bool is_filling(struct shard *s)
 
 static enum shoal_err fill_pieces(void *arg, struct store_txn *txn, struct errbuf *why)
 {
-    struct filling *f = arg;
+    struct fill_step *f = arg;
     struct shard *s = f->s;
     struct field_index *x = &f->fields;
     generation_unref(x->g); /* of an earlier run of the transaction */
@@ -45,7 +45,7 @@ static enum shoal_err fill_pieces(void *arg, struct store_txn *txn, struct errbu
 /* The index was admitted before it was logged, so it may use the reserve, as its entry may. */
 static enum shoal_err fill_once(struct shard *s, struct errbuf *why)
 {
-    struct filling f = { .s = s, .pieces_max = PIECES_MAX };
+    struct fill_step f = { .s = s, .pieces_max = PIECES_MAX };
     field_index_init(&f.fields);
     SCOPED_LOCK(&s->writer);
     enum shoal_err rc = store_write(state_store(s->state), fill_pieces, &f, why);

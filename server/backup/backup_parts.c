@@ -93,7 +93,7 @@ static enum shoal_err cut_member(struct cutting *c, const struct archive_shard *
     struct backup_parts *out = c->out;
     struct kept_member m = {
         .stamp = c->reuse == NULL ? 0
-                                  : ((const uint64_t *)(void *)c->reuse->stamps.data)[c->member++],
+                                  : ((const uint64_t *)(void *)c->reuse->stamps->data)[c->member++],
         .checksum = shard->checksums[k],
         .bytes = shard->members[k].bytes,
         .first_part = out->len

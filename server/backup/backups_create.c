@@ -194,17 +194,20 @@ static enum shoal_err load_last_copy(const struct backup_job *job, size_t n,
     return SHOAL_OK;
 }
 
-static enum shoal_err send_parts(struct backup_job *job, size_t i, const char *path,
-                                 const struct backup_parts *parts, struct errbuf *why)
+static enum shoal_err send_collection(struct backup_job *job, size_t i, const char *path,
+                                      const char *sha256, const struct snapshot_reuse *reuse,
+                                      const struct backup_parts *earlier, struct errbuf *why)
 {
     char object[BACKUP_OBJECT_NAME_MAX];
+    SCOPED(backup_parts_release) struct backup_parts parts = { .list = NULL };
     backup_object(job->backup, i, object);
+    TRY(backup_parts_cut(path, sha256, reuse, earlier, &parts, why));
     job->is_store_at_fault = true; /* until the parts are sent */
-    TRY(backup_parts_save(parts, job->work->store, object, why));
-    TRY(backup_parts_send(parts, path, job->work->store, &job->target->all->stopping, &job->sent,
+    TRY(backup_parts_save(&parts, job->work->store, object, why));
+    TRY(backup_parts_send(&parts, path, job->work->store, &job->target->all->stopping, &job->sent,
                           why));
     job->is_store_at_fault = false;
-    job->backup->collections[i].bytes = parts->bytes;
+    job->backup->collections[i].bytes = parts.bytes;
     return SHOAL_OK;
 }
 
@@ -242,21 +245,17 @@ static enum shoal_err take_and_send(struct backup_job *job, size_t i,
     const struct disk *disk = job->config->disk;
     const struct slice name = slice_from_str(job->backup->collections[i].name);
     const uint64_t deadline_ns = job->work->deadline_ns;
-    struct snapshot_reuse reuse = { earlier->members, earlier->members_len,
-                                    buf_make(BACKUP_OBJECT_MAX) };
-    SCOPED(backup_parts_release) struct backup_parts parts = { .list = NULL };
+    SCOPED(buf_release) struct buf stamps = buf_make(BACKUP_OBJECT_MAX);
+    const struct snapshot_reuse reuse = { earlier->members, earlier->members_len, &stamps };
     struct snapshot_file file;
     char path[DISK_PATH_MAX];
     enum shoal_err rc = snapshots_take(snapshots, name, &reuse, deadline_ns, path, &file, why);
     if (rc == SHOAL_ENOTFOUND && !is_dropped(job, name.data)) { /* It was made anew just now. */
         rc = snapshots_take(snapshots, name, &reuse, deadline_ns, path, &file, why);
     }
-    if (rc == SHOAL_OK) {
-        rc = backup_parts_cut(path, file.sha256, &reuse, earlier, &parts, why);
-        rc = rc == SHOAL_OK ? send_parts(job, i, path, &parts, why) : rc;
-        (void)disk->remove_file(disk->arg, path, NULL); /* A start removes it too. */
-    }
-    buf_release(&reuse.stamps);
+    TRY(rc);
+    rc = send_collection(job, i, path, file.sha256, &reuse, earlier, why);
+    (void)disk->remove_file(disk->arg, path, NULL); /* A start removes it too. */
     return rc;
 }
 

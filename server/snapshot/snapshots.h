@@ -84,16 +84,16 @@ struct kept_member {
 struct snapshot_reuse {
     const struct kept_member *kept; /* ascending by stamp. The file has holes in their place. */
     size_t kept_len;
-    struct buf stamps; /* gets a uint64_t for each member of the file; 0: it has none */
+    struct buf *stamps; /* gets a uint64_t for each member of the file; 0: it has none */
 };
 /* Returns NULL if it is not kept. */
 const struct kept_member *snapshots_find_kept(const struct snapshot_reuse *r, uint64_t stamp);
 /* Takes a snapshot into a temporary file, which the caller removes. *out has no name or time.
  * `reuse` may be NULL. */
 SHOAL_MUST_CHECK enum shoal_err snapshots_take(struct snapshots *s, struct slice collection,
-                                               struct snapshot_reuse *reuse, uint64_t deadline_ns,
-                                               char path[DISK_PATH_MAX], struct snapshot_file *out,
-                                               struct errbuf *why);
+                                               const struct snapshot_reuse *reuse,
+                                               uint64_t deadline_ns, char path[DISK_PATH_MAX],
+                                               struct snapshot_file *out, struct errbuf *why);
 /* Oldest first, in the arena, and with those of single shards. */
 SHOAL_MUST_CHECK enum shoal_err snapshots_list(struct snapshots *s, struct slice collection,
                                                struct arena *arena, struct snapshot_file **out,

@@ -30,8 +30,8 @@ struct taking {
     struct snapshots *s;
     struct catalog_map *map; /* from when the present collection was begun */
     struct archive_writer *w;
-    char *room;                   /* of a piece */
-    struct snapshot_reuse *reuse; /* may be NULL */
+    char *room;                         /* of a piece */
+    const struct snapshot_reuse *reuse; /* may be NULL */
     uint64_t deadline_ns;
     uint64_t points;
     size_t only;               /* the number of the one shard to take, or SNAPSHOT_WHOLE */
@@ -99,7 +99,7 @@ static enum shoal_err copy_member(struct taking *t, struct shard_files *f,
     const struct kept_member *kept = snapshots_find_kept(t->reuse, m->stamp);
     const uint64_t bytes = kept != NULL ? kept->bytes : m->bytes;
     size_t n = 0;
-    TRY(t->reuse != NULL ? buf_append(&t->reuse->stamps, &m->stamp, sizeof(m->stamp)) : SHOAL_OK);
+    TRY(t->reuse != NULL ? buf_append(t->reuse->stamps, &m->stamp, sizeof(m->stamp)) : SHOAL_OK);
     TRY(archive_put_member(t->w, &(struct snapshot_member){ m->segment, bytes, m->stamp }, why));
     if (kept != NULL) {
         return archive_skip(t->w, kept->checksum, why);
@@ -339,14 +339,14 @@ static enum shoal_err write_archive(struct taking *t, struct slice collection, c
     TRY(archive_writer_new(tmp, now_s, &w, why));
     t->w = w;
     if (t->reuse != NULL) {
-        buf_reset(&t->reuse->stamps);
+        buf_reset(t->reuse->stamps);
     }
     TRY(take_all(t, collection, why));
     return archive_finish(w, &out->bytes, out->sha256, why);
 }
 
 static enum shoal_err take(struct snapshots *s, struct slice collection, size_t shard,
-                           struct snapshot_reuse *reuse, uint64_t deadline_ns,
+                           const struct snapshot_reuse *reuse, uint64_t deadline_ns,
                            char path[DISK_PATH_MAX], struct snapshot_file *out, struct errbuf *why)
 {
     struct taking t = { .s = s, .deadline_ns = deadline_ns, .only = shard, .reuse = reuse };
@@ -373,7 +373,7 @@ static enum shoal_err take(struct snapshots *s, struct slice collection, size_t 
 }
 
 enum shoal_err snapshots_take(struct snapshots *s, struct slice collection,
-                              struct snapshot_reuse *reuse, uint64_t deadline_ns,
+                              const struct snapshot_reuse *reuse, uint64_t deadline_ns,
                               char path[DISK_PATH_MAX], struct snapshot_file *out,
                               struct errbuf *why)
 {

@@ -51,6 +51,11 @@ static bool defers(const struct builder *b, const struct generation *g,
         build_budget_lacks_cache(b->config.budget)) {
         return false;
     }
+    for (uint32_t i = 0; i < g->schema.spaces_len; i++) {
+        if (options->spaces[i].index == INDEX_FLAT && options->spaces[i].tenant_m != 0) {
+            return false; /* No segment shows that it lacks the graphs of its tenants. */
+        }
+    }
     uint64_t bytes = 0;
     for (size_t i = 0; i < g->segments_len; i++) {
         const struct segment *segment = g->segments[i].segment;

@@ -3,8 +3,6 @@
 
 #include "shard/shard_private.h"
 
-#include <unistd.h>
-
 #define SEALING 300U
 #define SEALINGS 50U
 
@@ -49,9 +47,14 @@ static int setup(void **state)
     return 0;
 }
 
-#define AWAIT(condition)                                                               \
-    for (const uint64_t until_ns = rig_deadline(); !(condition); (void)usleep(1000)) { \
-        assert_true(clock_mono_ns(clock_real()) < until_ns);                           \
+static void pause_a_moment(void)
+{
+    clock_pause_until(clock_real(), clock_mono_ns(clock_real()) + NS_PER_MS);
+}
+
+#define AWAIT(condition)                                                             \
+    for (const uint64_t until_ns = rig_deadline(); !(condition); pause_a_moment()) { \
+        assert_true(clock_mono_ns(clock_real()) < until_ns);                         \
     }
 
 /* The pacer would hold a write back until the clock moves, so the load waits for the builder. */

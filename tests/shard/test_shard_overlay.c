@@ -136,7 +136,8 @@ static void test_time_flushes(void **state)
     r->config.flush_ms = 1;
     rig_reopen(r);
     upsert_each(r, 0, 1);
-    for (const uint64_t until_ns = rig_deadline(); commits_of(r) == 0; (void)usleep(1000)) {
+    for (const uint64_t until_ns = rig_deadline(); commits_of(r) == 0;) {
+        clock_pause_until(clock_real(), clock_mono_ns(clock_real()) + NS_PER_MS);
         assert_true(clock_mono_ns(clock_real()) < until_ns);
     }
 }
