@@ -7,6 +7,9 @@
 
 #include <assert.h>
 
+/* An index may be replaced again just when it is filled. */
+#define FILL_WAITS_MAX 16U
+
 struct answering {
     struct shard *shard;
     struct shard_request *q;
@@ -171,7 +174,7 @@ static enum shoal_err read_points(struct answering a)
     }
     shard__work_begin(a.shard, a.q->deadline_ns, &work);
     rc = execute(a);
-    if (rc == SHOAL_EUNAVAILABLE) { /* of shard__field */
+    for (unsigned i = 0; rc == SHOAL_EUNAVAILABLE && i < FILL_WAITS_MAX; i++) { /* shard__field */
         err_clear(&a.out->why);
         rc = shard_fill_wait(a.shard, a.q->deadline_ns, NULL, &a.out->why);
         rc = rc == SHOAL_OK ? execute(a) : rc;

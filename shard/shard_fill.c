@@ -3,6 +3,7 @@
 #include "base/pool_wait.h"
 #include "shard/shard_private.h"
 #include "shard/state/field_index.h"
+#include "shard/store/store_doubt.h"
 
 #define PIECES_MAX 32U /* of one transaction */
 #define RETRY_MS 1000U
@@ -62,12 +63,17 @@ static enum shoal_err fill_once(struct shard *s, struct errbuf *why)
     return rc;
 }
 
-/* The pause lets others have `writer`, which is not fair. */
+/* Just after an opening, to check all pages once costs less than to check the way to each key. The
+ * pause lets others have `writer`, which is not fair. */
 static enum shoal_err fill(void *arg, struct errbuf *why)
 {
     struct shard *s = arg;
+    struct store *store = state_store(s->state);
     while (is_filling(s) && job_pause(&s->filler, 1)) {
         TRY(shard__check_health(s, why));
+        if (!store_is_trusted(store)) {
+            TRY(shard__note_damage(s, store_scrub(store, &s->closing, NULL, NULL, why), why));
+        }
         TRY(shard__note_damage(s, fill_once(s, why), why));
         word_upkeep_wake(s);
         shard__tell_metrics(s);
@@ -93,7 +99,8 @@ enum shoal_err shard_fill_wait(struct shard *s, uint64_t deadline_ns, const atom
     while (is_filling(s)) {
         POOL_IDLING();
         TRY(shard__check_health(s, why));
-        TRY_PREFIX(job_last_error(&s->filler, why), why, "a payload index cannot be filled");
+        TRY_PREFIX(job_last_error(&s->filler, why), why,
+                   "a new payload index stays unfilled until this is mended, or it is deleted");
         const enum shoal_err rc = job_is_cancelled(&s->filler) ? SHOAL_ECANCELED
                                                                : wipe_pause(&wait, POLL_MS, NULL);
         TRY(rc == SHOAL_OK ? rc : err_set(why, rc, "a payload index is still being filled"));

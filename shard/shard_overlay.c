@@ -85,7 +85,7 @@ bool shard_overlay_is_lost(struct shard *s)
     const uint64_t applied = shard_applied(s);
     return journal_read(s, &bytes, &entries, &len, NULL) != SHOAL_OK || len > 0 ||
            (log_store_load(s->config.log, s->config.id, applied, &log, NULL) == SHOAL_OK &&
-            log.hard_state.commit > applied);
+            log.last_index > applied);
 }
 
 /* Without room on the disk the log's worker applies them, as soon as it can. */

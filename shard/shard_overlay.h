@@ -26,7 +26,7 @@ struct shard_overlay {
 
 /* Applies the journal, before the log is opened. Errors are those of applying and of job_start. */
 SHOAL_MUST_CHECK enum shoal_err shard_overlay_start(struct shard *s, struct errbuf *why);
-/* For a shard that cannot apply entries: whether it has once applied more than it has now. */
+/* For a shard that cannot apply entries: whether it may once have applied more than now. */
 bool shard_overlay_is_lost(struct shard *s);
 /* Runs the transaction of a batch. Errors are those of store_write. */
 SHOAL_MUST_CHECK enum shoal_err shard_overlay_write(struct applying *a, struct errbuf *why);

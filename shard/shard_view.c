@@ -215,7 +215,8 @@ enum shoal_err shard__field(const struct shard_view *v, struct slice path, struc
     rc = field_name(&steps, arena, &name);
     rc = rc == SHOAL_OK ? state_field_get(v->state, v->txn, name, arena, out, why) : rc;
     return rc == SHOAL_OK && v->g != NULL && !field_is_filled(out, v->g)
-               ? err_set(why, SHOAL_EUNAVAILABLE, "its payload index is still being filled")
+               ? err_set(why, SHOAL_EUNAVAILABLE, "the payload index of %.*s is still being filled",
+                         (int)name.len, name.data)
                : rc;
 }
 

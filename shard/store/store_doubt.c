@@ -145,3 +145,8 @@ void store_trust(struct store *s)
 {
     atomic_store(&s->sound, true);
 }
+
+bool store_is_trusted(const struct store *s)
+{
+    return atomic_load(&s->sound);
+}

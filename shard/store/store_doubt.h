@@ -44,5 +44,6 @@ SHOAL_MUST_CHECK enum shoal_err store_scrub(struct store *s, const atomic_bool *
                                             store_entry_fn *entry, void *arg, struct errbuf *why);
 /* For a store that nobody will scrub: nothing is looked at any more. */
 void store_trust(struct store *s);
+bool store_is_trusted(const struct store *s); /* also after store_scrub */
 
 #endif

@@ -248,7 +248,7 @@ static void test_without_a_segment_no_deleted_point_comes_back(void **state)
     upsert_each(r, 0, 3);
     rig_optimize(r);
     rig_delete(r, point_id_num(0));
-    crash(r);
+    cut_power(r);
     (void)snprintf(path, sizeof(path), "%s/segments/1.mdb", r->shard_dir);
     (void)snprintf(aside, sizeof(aside), "%s/aside", r->dir.path);
     assert_int_equal(rename(path, aside), 0);
