@@ -5,9 +5,7 @@
 #include "base/cgroup.h"
 
 #include "base/disk.h"
-#include "base/scan.h"
 
-#include <math.h>
 #include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -77,78 +75,21 @@ static double memory_v1(const char *group)
     return bytes < 0x1p62 ? bytes : 0;
 }
 
-/* The number in a file of the group; 0 for "max", and where there is no such file. */
-static uint64_t read_bytes(const char *group, const char *name)
-{
-    char line[64];
-    read_line(group, name, line, sizeof(line));
-    return strtoull(line, NULL, 10);
-}
-
-/* The cache of files. Version 1 puts a prefix before the names that include the groups below. */
-static uint64_t cache_bytes(const char *group, const char *prefix)
-{
-    char path[DISK_PATH_MAX];
-    char line[128];
-    uint64_t bytes = 0;
-    FILE *file = disk_join(path, sizeof(path), group, "memory.stat") == SHOAL_OK ? fopen(path, "re")
-                                                                                 : NULL;
-    if (file == NULL) {
-        return 0;
-    }
-    while (fgets(line, sizeof(line), file) != NULL) {
-        const struct slice name = slice_make(line, strcspn(line, " "));
-        if (slice_begins(name, prefix) &&
-            line_is_one_of(line_from(name, strlen(prefix)), "active_file inactive_file")) {
-            bytes += strtoull(line + name.len, NULL, 10);
-        }
-    }
-    fclose(file);
-    return bytes;
-}
-
-static double percent_of(uint64_t limit, uint64_t used, uint64_t cache)
-{
-    const uint64_t percent = limit == 0 || used < cache ? 0 : (used - cache) / (limit / 100 + 1);
-    return (double)percent;
-}
-
-static double percent_v2(const char *group)
-{
-    return percent_of(read_bytes(group, "memory.max"), read_bytes(group, "memory.current"),
-                      cache_bytes(group, ""));
-}
-
-static double percent_v1(const char *group)
-{
-    return percent_of(read_bytes(group, "memory.limit_in_bytes"),
-                      read_bytes(group, "memory.usage_in_bytes"), cache_bytes(group, "total_"));
-}
-
-/* A figure of a group, in each version; 0: the group has none. */
-struct cgroup_figure {
-    const char *controller;
-    double (*of_v2)(const char *group);
-    double (*of_v1)(const char *group);
-    double (*choose)(double a, double b); /* fmin or fmax */
-};
-
-/* Chooses among the figures of the group and of those above it. */
-static double walk_up(const struct cgroup_figure *f, const char *root, const char *path, bool is_v1)
+/* The least limit of the group and of those above it. */
+static double least(const char *root, const char *path, double (*limit_of)(const char *group))
 {
     char group[DISK_PATH_MAX];
-    const int top = snprintf(group, sizeof(group), "%s%s%s", root, is_v1 ? "/" : "",
-                             is_v1 ? f->controller : "");
-    if (top < 0 || (size_t)top + strlen(path) >= sizeof(group)) {
+    const int len = snprintf(group, sizeof(group), "%s%s", root, path);
+    if (len < 0 || (size_t)len >= sizeof(group)) {
         return 0;
     }
-    double figure = 0;
-    for (char *end = stpcpy(group + top, path); end != NULL; end = strrchr(group + top, '/')) {
+    double limit = 0;
+    for (char *end = group + len; end != NULL; end = strrchr(group + strlen(root), '/')) {
         *end = '\0';
-        const double own = is_v1 ? f->of_v1(group) : f->of_v2(group);
-        figure = own <= 0 ? figure : figure == 0 ? own : f->choose(own, figure);
+        const double own = limit_of(group);
+        limit = own > 0 && (limit == 0 || own < limit) ? own : limit;
     }
-    return figure;
+    return limit;
 }
 
 static bool has_controller(const char *controllers, const char *name)
@@ -163,15 +104,17 @@ static bool has_controller(const char *controllers, const char *name)
     return false;
 }
 
-static double find_figure(const struct cgroup_figure *f, const char *of_process, const char *root)
+static double find_limit(const char *of_process, const char *root, const char *controller,
+                         double (*limit_v2)(const char *group),
+                         double (*limit_v1)(const char *group))
 {
     char line[LINE_MAX_BYTES];
-    double figure = 0;
+    double limit = 0;
     FILE *file = fopen(of_process, "re");
     if (file == NULL) {
         return 0;
     }
-    while (figure == 0 && fgets(line, sizeof(line), file) != NULL) {
+    while (limit == 0 && fgets(line, sizeof(line), file) != NULL) {
         line[strcspn(line, "\n")] = '\0';
         char *controllers = strchr(line, ':');
         char *path = controllers == NULL ? NULL : strchr(controllers + 1, ':');
@@ -180,30 +123,27 @@ static double find_figure(const struct cgroup_figure *f, const char *of_process,
         }
         *controllers++ = '\0';
         *path++ = '\0';
-        if (controllers[0] == '\0' || has_controller(controllers, f->controller)) {
-            figure = walk_up(f, root, path, controllers[0] != '\0');
+        if (controllers[0] == '\0') {
+            limit = least(root, path, limit_v2);
+        } else if (has_controller(controllers, controller)) {
+            char hierarchy[DISK_PATH_MAX];
+            limit = disk_join(hierarchy, sizeof(hierarchy), root, controller) == SHOAL_OK
+                        ? least(hierarchy, path, limit_v1)
+                        : 0;
         }
     }
     fclose(file);
-    return figure;
+    return limit;
 }
 
 double cgroup_cores(const char *of_process, const char *root)
 {
-    static const struct cgroup_figure cores = { "cpu", cores_v2, cores_v1, fmin };
-    return find_figure(&cores, of_process, root);
+    return find_limit(of_process, root, "cpu", cores_v2, cores_v1);
 }
 
 uint64_t cgroup_memory_bytes(const char *of_process, const char *root)
 {
-    static const struct cgroup_figure bytes = { "memory", memory_v2, memory_v1, fmin };
-    return (uint64_t)find_figure(&bytes, of_process, root);
-}
-
-uint64_t cgroup_memory_percent(const char *of_process, const char *root)
-{
-    static const struct cgroup_figure percent = { "memory", percent_v2, percent_v1, fmax };
-    return (uint64_t)find_figure(&percent, of_process, root);
+    return (uint64_t)find_limit(of_process, root, "memory", memory_v2, memory_v1);
 }
 
 uint64_t cgroup_usable_bytes(void)

@@ -15,9 +15,6 @@
 double cgroup_cores(const char *of_process, const char *root);
 /* The memory that the group may use; 0: no limit. */
 uint64_t cgroup_memory_bytes(const char *of_process, const char *root);
-/* How full the fullest group with a limit is; 0: no limit. The cache of files does not count: the
- * kernel drops it when memory is wanted. */
-uint64_t cgroup_memory_percent(const char *of_process, const char *root);
 /* The memory of the machine, or what the group of this process may use if that is less. */
 uint64_t cgroup_usable_bytes(void);
 

@@ -1,8 +1,7 @@
 #include "server/collection/memory_use.h"
 
-#include "base/cgroup.h"
 #include "base/old_glibc.h"
-#include "base/order.h"
+#include "server/collection/memory_group.h"
 
 #include <fcntl.h>
 #include <malloc.h>
@@ -66,13 +65,16 @@ static uint64_t limit_bytes(uint64_t page)
 bool memory_use_percent(uint64_t *out)
 {
     struct pages pages;
+    uint64_t of_group = 0;
     const long page = sysconf(_SC_PAGESIZE);
     *out = 0;
     if (!count_pages(&pages) || page <= 0) {
         return false;
     }
     const uint64_t used = (pages.resident - pages.mapped) * (uint64_t)page;
-    *out = max_u64(used / (limit_bytes((uint64_t)page) / 100 + 1),
-                   cgroup_memory_percent(CGROUP_OF_PROCESS, CGROUP_ROOT));
+    *out = used / (limit_bytes((uint64_t)page) / 100 + 1);
+    if (memory_group_percent(MEMORY_GROUPS_OF_PROCESS, MEMORY_GROUPS_MOUNT, &of_group)) {
+        *out = of_group > *out ? of_group : *out;
+    }
     return true;
 }

@@ -15,7 +15,7 @@ struct memory_use {
 /* False when the system does not tell. */
 bool memory_use(struct memory_use *out);
 /* The share of the memory that it may have: the machine's, what `ulimit` leaves to the process, or
- * what a container does (base/cgroup.h), whichever is used up most. Pages of mapped files do not
+ * what a container does (memory_group.h), whichever is used up most. Pages of mapped files do not
  * count: the kernel drops them when memory is wanted. */
 bool memory_use_percent(uint64_t *out);
 

@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-#include "base/cgroup.h"
+#include "server/collection/memory_group.h"
 #include "server/collection/memory_use.h"
 #include "tests/support/dir.h"
 
@@ -45,19 +45,20 @@ static void write_file(const char *dir, const struct file *file)
     assert_int_equal(fclose(f), 0);
 }
 
-/* 0: no limit. */
+/* -1: no limit. */
 static int percent_of(const struct file *files, size_t len)
 {
     char dir[256];
     char groups[300];
+    uint64_t percent = 0;
     assert_int_equal(test_dir_make(dir, sizeof(dir)), 0);
     for (size_t i = 0; i < len; i++) {
         write_file(dir, &files[i]);
     }
     (void)snprintf(groups, sizeof(groups), "%s/groups", dir);
-    const uint64_t percent = cgroup_memory_percent(groups, dir);
+    const bool limited = memory_group_percent(groups, dir, &percent);
     test_dir_remove(dir);
-    return (int)percent;
+    return limited ? (int)percent : -1;
 }
 
 #define PERCENT_OF(files) percent_of(files, sizeof(files) / sizeof((files)[0]))
@@ -108,12 +109,12 @@ static void test_without_a_limit_there_is_none(void **state)
     static const struct file none[] = { { "groups", "" } };
     static const struct file unlimited[] = { { "groups", "0::/a\n" },
                                              { "a/memory.max", "max\n" },
-                                             { "a/memory.current", "900000000\n" } };
+                                             { "a/memory.current", "1\n" } };
     static const struct file odd[] = { { "groups", "\n:\n0:\nx:memory\n0::\n" } };
     (void)state;
-    assert_int_equal(PERCENT_OF(none), 0);
-    assert_int_equal(PERCENT_OF(unlimited), 0);
-    assert_int_equal(PERCENT_OF(odd), 0);
+    assert_int_equal(PERCENT_OF(none), -1);
+    assert_int_equal(PERCENT_OF(unlimited), -1);
+    assert_int_equal(PERCENT_OF(odd), -1);
 }
 
 /* --- the process ---------------------------------------------------------------------------- */
