@@ -4,7 +4,6 @@
 #include "base/scan.h"
 #include "sync/files.h"
 #include "sync/git_index.h"
-#include "sync/regular_file.h"
 
 #include <limits.h>
 #include <stdio.h>
