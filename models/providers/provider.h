@@ -5,7 +5,6 @@
  *     provider_http.c        sends a request, repeats it, and keeps the key out of errors
  *     provider_models.c      finds out which models there are, and of which kind
  *     provider_encode.c      embeds and reranks
- *     provider_images.c      prints the images of a request to embed
  *     provider_chat.c        prints a request to generate
  *     provider_members.h     tells which member of ours a provider has refused
  *     provider_generate.c    sends it, and learns what the model refuses
@@ -13,7 +12,6 @@
  *     provider_stream.h      reads the stream that answers it
  *     provider_turn.h        keeps its reasoning for the next round of tools
  *     provider_logprobs.c    reads its logprobs
- *     provider_thoughts.h    takes thoughts off its text
  *     provider_check.h       tries all of this for a user
  *     provider_registry.h    knows all providers of the cluster, and chooses among them
  *

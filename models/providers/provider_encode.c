@@ -3,12 +3,14 @@
  * Ollama's own API can be told to refuse it. */
 #include "base/err_cause.h"
 #include "base/job.h"
+#include "base/json/json_body.h"
 #include "base/json/json_literal.h"
 #include "base/json/json_members.h"
 #include "base/scope.h"
 #include "models/providers/provider_private.h"
 #include "slm/embedder.h"
 
+#include <assert.h>
 #include <math.h>
 #include <string.h>
 
@@ -60,6 +62,36 @@ static void put_texts(struct json_writer *w, const void *batch)
     json_end_array(w);
 }
 
+/* Prints the members that carry the images. OpenAI's API has no form for them, so servers have
+ * their own:
+ *
+ *     Infinity    "modality": "image", "input": [URL, ..]
+ *     vLLM        "messages", with one image
+ *     others      "input": [{"image": URL}, ..], as SGLang takes them
+ *
+ * A server that knows no images refuses the last form. In the first it would embed the URLs as
+ * texts. vLLM takes only one in a request. */
+static void put_images(struct json_writer *w, enum provider_dialect dialect,
+                       const struct slice *urls, size_t len)
+{
+    assert(dialect != DIALECT_VLLM || len == 1);
+    if (dialect == DIALECT_INFINITY) {
+        JSON_ADD(w, KV("modality", "image"), KV_LIST("input", urls, len, json_slice_type));
+        return;
+    }
+    json_open_array(w, dialect == DIALECT_VLLM ? "messages" : "input");
+    for (size_t i = 0; i < len; i++) {
+        if (dialect == DIALECT_VLLM) {
+            JSON_PUT(w, KV("role", "user"),
+                     KV_ARRAY("content", KV_OBJECT(NULL, KV("type", "image_url"),
+                                                   KV_OBJECT("image_url", KV("url", urls[i])))));
+        } else {
+            JSON_PUT(w, KV("image", urls[i]));
+        }
+    }
+    json_end_array(w);
+}
+
 static enum shoal_err send_batch(struct provider_call *call, struct text_batch *b,
                                  struct json_doc **reply, struct errbuf *why)
 {
@@ -75,7 +107,7 @@ static enum shoal_err send_batch(struct provider_call *call, struct text_batch *
              KV_IF(b->must_fit, KV_BOOL("truncate", false)),
              KV_IF(!b->are_images, KV_BY(texts_key, put_texts, b)));
     if (b->are_images) {
-        provider__put_images(&w, call->model->dialect, b->texts, b->len);
+        put_images(&w, call->model->dialect, b->texts, b->len);
     }
     json_end_object(&w);
     b->status = 0;

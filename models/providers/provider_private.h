@@ -91,8 +91,4 @@ static inline void provider__copy_member(struct json_writer *w, struct slice key
     json_put_value(w, v);
 }
 
-/* Prints the members that carry the images. vLLM takes only one in a request. */
-void provider__put_images(struct json_writer *w, enum provider_dialect dialect,
-                          const struct slice *urls, size_t len);
-
 #endif

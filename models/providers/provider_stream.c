@@ -5,6 +5,7 @@
 #include "models/providers/provider_responses.h"
 #include "models/providers/provider_turn.h"
 
+#include <ctype.h>
 #include <inttypes.h>
 #include <stdio.h>
 
@@ -130,12 +131,45 @@ static enum shoal_err take_each(struct provider_stream *s, const struct buf *arr
     return SHOAL_OK;
 }
 
+/* --- thoughts --------------------------------------------------------------------------------- */
+
+/* Takes the thoughts off a text that begins with them between <think> and </think>. Servers that
+ * do not know a model's template send them so. */
+
+static const char opening[] = "<think>";
+static const char closing[] = "</think>";
+
+/* Takes the thoughts, and white space before the text, off the beginning of the next piece. Returns
+ * what stands before the rest of it: earlier bytes that looked like a tag, but were none. */
+static struct slice thought_filter_take(struct thought_filter *filter, struct slice *piece)
+{
+    for (; piece->len > 0 && filter->place != THOUGHTS_PASSED; piece->data++, piece->len--) {
+        const char c = piece->data[0];
+        if (filter->place == THOUGHTS_UNDER_WAY) {
+            filter->matched = c == closing[filter->matched] ? filter->matched + 1 : c == '<';
+            if (closing[filter->matched] == '\0') {
+                filter->place = THOUGHTS_ENDED;
+                filter->matched = 0;
+            }
+        } else if (filter->place == THOUGHTS_AHEAD && c == opening[filter->matched]) {
+            if (opening[++filter->matched] == '\0') {
+                *filter = (struct thought_filter){ .place = THOUGHTS_UNDER_WAY,
+                                                   .has_thoughts = true };
+            }
+        } else if (filter->matched > 0 || !isspace((unsigned char)c)) {
+            filter->place = THOUGHTS_PASSED;
+            return slice_make(opening, filter->matched);
+        }
+    }
+    return SLICE_LIT("");
+}
+
 /* --- choices ---------------------------------------------------------------------------------- */
 
 /* What one chunk adds to one answer. */
 struct choice_delta {
     struct json_value members;
-    struct slice held; /* stands before the text (provider_thoughts.h) */
+    struct slice held; /* stands before the text (thought_filter_take) */
     struct slice text;
     struct slice thought;
 };

@@ -13,12 +13,13 @@
 #include "models/workers/model_transfer.h"
 #include "models/workers/model_worker_calls.h"
 #include "models/workers/model_worker_generate.h"
-#include "models/workers/model_worker_orders.h"
 #include "models/workers/worker_gateways.h"
 #include "models/workers/worker_peers.h"
 #include "server/catalog/cluster_version.h"
 #include "slm/embedder.h"
 #include "wire/streams.h"
+
+#include <string.h>
 
 /* So many calls run, and so many wait, at once. A call blocks its thread. Generations are opened by
  * as many other threads, since they may wait a long time for their model to load. */
@@ -29,6 +30,21 @@
 #define ARENA_MAX ((size_t)2 * WIRE_MESSAGE_MAX) /* A request's texts are copied into it. */
 /* Gateways of every version have room for so many models in the first list of a registration. */
 #define FIRST_LIST_MAX 16
+
+/* The caller sets the members up to `arg`, and zeroes the rest. */
+struct worker_orders {
+    struct model_cache *cache;
+    const struct clock *clock;
+    /* Blocks until the model is in the store that the cache follows. NULL: it cannot. */
+    enum shoal_err (*fetch)(void *arg, const char *model, struct errbuf *why);
+    void *arg;
+
+    struct copy_order order; /* the last one that was taken */
+    struct job job;
+    bool is_running; /* The job is started, and its result has not been taken. */
+    enum shoal_err rc;
+    struct errbuf why;
+};
 
 struct model_worker {
     const struct clock *clock;
@@ -260,6 +276,106 @@ static void on_request(void *arg, struct transport_exchange *x, struct slice mes
     if (rc != SHOAL_OK) {
         mem_free(job);
         refuse(x, SHOAL_EBUSY, "the generator's queue is full");
+    }
+}
+
+/* --- orders ----------------------------------------------------------------------------------- */
+
+/* A worker's orders: it fetches and loads the models that its gateway's scheduler places on it
+ * (worker_facts.h). One order runs at a time, as a job of its own.
+ *
+ * Threads: one at a time, which registers the worker. */
+
+/* A model waits so long for the answers of the one that it replaces. */
+#define LOAD_WAIT_NS UINT64_C(600000000000)
+
+static enum shoal_err load(const struct worker_orders *orders, struct errbuf *why)
+{
+    const struct copy_order *order = &orders->order;
+    struct model_handle handle;
+    for (size_t i = 0; i < order->victims_len; i++) {
+        model_cache_dismiss(orders->cache, slice_from_str(order->victims[i]));
+    }
+    TRY(model_cache_acquire(orders->cache, order->kind, slice_from_str(order->model),
+                            clock_mono_ns(orders->clock) + LOAD_WAIT_NS, &handle, why));
+    model_cache_release(orders->cache, &handle);
+    return SHOAL_OK;
+}
+
+static enum shoal_err fetch(const struct worker_orders *orders, struct errbuf *why)
+{
+    return orders->fetch != NULL
+               ? orders->fetch(orders->arg, orders->order.model, why)
+               : err_set(why, SHOAL_EUNSUPPORTED, "this generator fetches no models");
+}
+
+static enum shoal_err run(void *arg, struct errbuf *why)
+{
+    const struct worker_orders *orders = arg;
+    const struct copy_order *order = &orders->order;
+    log_info("the scheduler places a model here", LOG_STR("model", order->model),
+             LOG_STR("step", order->is_fetch ? "fetch" : "load"));
+    const enum shoal_err rc = order->is_fetch ? fetch(orders, why) : load(orders, why);
+    if (rc != SHOAL_OK && rc != SHOAL_ECANCELED) {
+        log_warn("a model cannot be placed here", LOG_STR("model", order->model), LOG_ERR(rc, why));
+    }
+    return rc;
+}
+
+/* Takes the reply to a registration. */
+static void worker_orders_take(struct worker_orders *orders,
+                               const struct worker_instructions *reply)
+{
+    for (size_t i = 0; i < reply->keep_len; i++) {
+        model_cache_touch(orders->cache, slice_from_str(reply->keep[i]));
+    }
+    if (orders->is_running || reply->order.id == 0 || reply->order.id == orders->order.id) {
+        return;
+    }
+    orders->order = reply->order;
+    orders->job = (struct job){ .name = "order", .run = run, .arg = orders };
+    err_clear(&orders->why);
+    orders->rc = job_start(&orders->job, &orders->why);
+    orders->is_running = orders->rc == SHOAL_OK;
+}
+
+/* Returns whether an order has ended that worker_orders_tell has not told yet. */
+static bool worker_orders_have_news(struct worker_orders *orders)
+{
+    return orders->is_running && !job_is_busy(&orders->job);
+}
+
+/* Waits for the order under way. Stop the cache and the fetching first. */
+static void worker_orders_release(struct worker_orders *orders)
+{
+    if (orders->is_running) {
+        orders->rc = job_wait(&orders->job, &orders->why);
+        job_stop(&orders->job);
+    }
+    orders->is_running = false;
+}
+
+/* Sets the facts about orders. Call it before the cache is listed for the same registration. */
+static void worker_orders_tell(struct worker_orders *orders, struct worker_facts *facts)
+{
+    if (worker_orders_have_news(orders)) {
+        worker_orders_release(orders);
+        (void)model_cache_follow_store(orders->cache);
+    }
+    facts->can_fetch = orders->fetch != NULL;
+    facts->order = orders->order.id;
+    if (orders->is_running) {
+        facts->order_state = ORDER_UNDER_WAY;
+    } else if (orders->rc == SHOAL_OK) {
+        facts->order_state = ORDER_DONE;
+    } else {
+        facts->order_state = ORDER_FAILED;
+        /* A gateway of an earlier release finds the model's name before the first ": ". */
+        struct errbuf trouble = { 0 };
+        (void)err_set(&trouble, orders->rc, "%s: %s", orders->order.model,
+                      err_why(&orders->why, orders->rc));
+        memcpy(facts->order_trouble, trouble.text, sizeof(facts->order_trouble));
+        memcpy(facts->failed_model, orders->order.model, sizeof(facts->failed_model));
     }
 }
 
