@@ -31,14 +31,7 @@
 /* Gateways of every version have room for so many models in the first list of a registration. */
 #define FIRST_LIST_MAX 16
 
-/* The caller sets the members up to `arg`, and zeroes the rest. */
 struct worker_orders {
-    struct model_cache *cache;
-    const struct clock *clock;
-    /* Blocks until the model is in the store that the cache follows. NULL: it cannot. */
-    enum shoal_err (*fetch)(void *arg, const char *model, struct errbuf *why);
-    void *arg;
-
     struct copy_order order; /* the last one that was taken */
     struct job job;
     bool is_running; /* The job is started, and its result has not been taken. */
@@ -60,6 +53,7 @@ struct model_worker {
     const char *labels;
     struct model_advice advice;
     const struct trusted_keys *keys;
+    bool has_store;
     char store[DISK_PATH_MAX];
     struct model_cache *cache;
     struct worker_orders orders;
@@ -289,33 +283,37 @@ static void on_request(void *arg, struct transport_exchange *x, struct slice mes
 /* A model waits so long for the answers of the one that it replaces. */
 #define LOAD_WAIT_NS UINT64_C(600000000000)
 
-static enum shoal_err load(const struct worker_orders *orders, struct errbuf *why)
+static enum shoal_err load(const struct model_worker *r, struct errbuf *why)
 {
-    const struct copy_order *order = &orders->order;
+    const struct copy_order *order = &r->orders.order;
     struct model_handle handle;
     for (size_t i = 0; i < order->victims_len; i++) {
-        model_cache_dismiss(orders->cache, slice_from_str(order->victims[i]));
+        model_cache_dismiss(r->cache, slice_from_str(order->victims[i]));
     }
-    TRY(model_cache_acquire(orders->cache, order->kind, slice_from_str(order->model),
-                            clock_mono_ns(orders->clock) + LOAD_WAIT_NS, &handle, why));
-    model_cache_release(orders->cache, &handle);
+    TRY(model_cache_acquire(r->cache, order->kind, slice_from_str(order->model),
+                            clock_mono_ns(r->clock) + LOAD_WAIT_NS, &handle, why));
+    model_cache_release(r->cache, &handle);
     return SHOAL_OK;
 }
 
-static enum shoal_err fetch(const struct worker_orders *orders, struct errbuf *why)
+/* Blocks until the model is in the store that the cache follows. */
+static enum shoal_err fetch(const struct model_worker *r, struct errbuf *why)
 {
-    return orders->fetch != NULL
-               ? orders->fetch(orders->arg, orders->order.model, why)
-               : err_set(why, SHOAL_EUNSUPPORTED, "this generator fetches no models");
+    const struct model_transfer_config config = {
+        .peers = r->peers, .name = r->orders.order.model, .dir = r->store, .keys = r->keys
+    };
+    struct listed_model file;
+    return r->has_store ? model_transfer_fetch(&config, &file, why)
+                        : err_set(why, SHOAL_EUNSUPPORTED, "this generator fetches no models");
 }
 
-static enum shoal_err run(void *arg, struct errbuf *why)
+static enum shoal_err run_order(void *arg, struct errbuf *why)
 {
-    const struct worker_orders *orders = arg;
-    const struct copy_order *order = &orders->order;
+    const struct model_worker *r = arg;
+    const struct copy_order *order = &r->orders.order;
     log_info("the scheduler places a model here", LOG_STR("model", order->model),
              LOG_STR("step", order->is_fetch ? "fetch" : "load"));
-    const enum shoal_err rc = order->is_fetch ? fetch(orders, why) : load(orders, why);
+    const enum shoal_err rc = order->is_fetch ? fetch(r, why) : load(r, why);
     if (rc != SHOAL_OK && rc != SHOAL_ECANCELED) {
         log_warn("a model cannot be placed here", LOG_STR("model", order->model), LOG_ERR(rc, why));
     }
@@ -323,17 +321,17 @@ static enum shoal_err run(void *arg, struct errbuf *why)
 }
 
 /* Takes the reply to a registration. */
-static void worker_orders_take(struct worker_orders *orders,
-                               const struct worker_instructions *reply)
+static void worker_orders_take(struct model_worker *r, const struct worker_instructions *reply)
 {
+    struct worker_orders *orders = &r->orders;
     for (size_t i = 0; i < reply->keep_len; i++) {
-        model_cache_touch(orders->cache, slice_from_str(reply->keep[i]));
+        model_cache_touch(r->cache, slice_from_str(reply->keep[i]));
     }
     if (orders->is_running || reply->order.id == 0 || reply->order.id == orders->order.id) {
         return;
     }
     orders->order = reply->order;
-    orders->job = (struct job){ .name = "order", .run = run, .arg = orders };
+    orders->job = (struct job){ .name = "order", .run = run_order, .arg = r };
     err_clear(&orders->why);
     orders->rc = job_start(&orders->job, &orders->why);
     orders->is_running = orders->rc == SHOAL_OK;
@@ -356,13 +354,14 @@ static void worker_orders_release(struct worker_orders *orders)
 }
 
 /* Sets the facts about orders. Call it before the cache is listed for the same registration. */
-static void worker_orders_tell(struct worker_orders *orders, struct worker_facts *facts)
+static void worker_orders_tell(struct model_worker *r, struct worker_facts *facts)
 {
+    struct worker_orders *orders = &r->orders;
     if (worker_orders_have_news(orders)) {
         worker_orders_release(orders);
-        (void)model_cache_follow_store(orders->cache);
+        (void)model_cache_follow_store(r->cache);
     }
-    facts->can_fetch = orders->fetch != NULL;
+    facts->can_fetch = r->has_store;
     facts->order = orders->order.id;
     if (orders->is_running) {
         facts->order_state = ORDER_UNDER_WAY;
@@ -399,7 +398,7 @@ static void describe(struct model_worker *r, struct worker_registration *out)
                                         .memory_bytes = model_cache_memory_bytes(r->cache),
                                         .used_bytes = model_cache_used_bytes(r->cache) };
     (void)slice_put(out->facts.labels, sizeof(out->facts.labels), 0, slice_from_str(r->labels));
-    worker_orders_tell(&r->orders, &out->facts);
+    worker_orders_tell(r, &out->facts);
     r->changes_told = model_cache_changes(r->cache);
     const size_t len = model_cache_list(r->cache, out->models);
     for (size_t i = 0, known = 0; i < len; i++) {
@@ -452,7 +451,7 @@ static enum shoal_err register_at(struct model_worker *r, size_t at, struct errb
     if (r->advertise != NULL || strncmp(model_worker_url(r), "ipc://", strlen("ipc://")) != 0) {
         worker_gateways_learn(&r->gateways, &reply, r->listener->transport->zone);
     }
-    worker_orders_take(&r->orders, &reply);
+    worker_orders_take(r, &reply);
     return SHOAL_OK;
 }
 
@@ -501,16 +500,6 @@ static enum shoal_err keep_registered(void *arg, struct errbuf *why)
 
 /* --- life ----------------------------------------------------------------------------------- */
 
-static enum shoal_err fetch_from_peers(void *arg, const char *model, struct errbuf *why)
-{
-    const struct model_worker *r = arg;
-    const struct model_transfer_config config = {
-        .peers = r->peers, .name = model, .dir = r->store, .keys = r->keys
-    };
-    struct listed_model file;
-    return model_transfer_fetch(&config, &file, why);
-}
-
 static enum shoal_err load_first_models(void *cache, struct errbuf *why)
 {
     (void)why;
@@ -544,14 +533,9 @@ static enum shoal_err open_parts(struct model_worker *r, const struct model_work
                                             .clock = r->clock,
                                             .rand = r->rand };
     TRY(lent_parts_new(&lent, &r->lent));
-    r->orders.cache = r->cache;
-    r->orders.clock = r->clock;
-    if (config->store != NULL) {
-        (void)slice_put(r->store, sizeof(r->store), 0, slice_from_str(config->store));
-        r->orders.fetch = fetch_from_peers;
-        r->orders.arg = r;
-        r->keys = config->keys;
-    }
+    r->has_store = config->store != NULL;
+    (void)slice_put(r->store, sizeof(r->store), 0, slice_from_str(config->store));
+    r->keys = config->keys;
     TRY(streams_new(r->clock, config->rand, &r->streams, why));
     TRY(pool_new(&pool, &r->pool, why));
     TRY(pool_new(&pool, &r->openings, why));
