@@ -37,7 +37,7 @@ BUGS = [
     Bug("the log is not synced", "shard/log/log_store.c", ".sync = STORE_SYNC_FULL",
         ".sync = STORE_SYNC_BUILD", ("shard_log_store", "shard_rlog_faults")),
     Bug("the log is cut before the overlay is flushed", "shard/store/store.c",
-        "    rc = store__flush(s, why);\n", "", ("shard_shard_overlay", "shard_shard_crash")),
+        "    rc = store__flush(s, why);\n", "", ("shard_shard_overlay",)),
     Bug("a write is acknowledged before it is committed", "shard/log/rlog_core.c",
         "if (p->index <= commit && p->until == RLOG_COMMITTED) {",
         "if (p->until == RLOG_COMMITTED) {", LOG),

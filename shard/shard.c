@@ -27,7 +27,7 @@
 #define MAP_BYTES_FIRST ((size_t)1 << 30)
 /* No other replica needs the log of a shard that is alone, so it is cut early. */
 #define ALONE_LOG_BYTES (8U << 20)
-#define FILL_ROWS 1024U
+#define FILL_ROWS 4096U
 #define FOREIGN_ROWS_MAX (UINT64_C(1) << 30)
 
 /* --- the current generation ------------------------------------------------------------------- */

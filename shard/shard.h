@@ -90,7 +90,7 @@ struct shard_config {
     size_t map_bytes;        /* of state.mdb at first; 0: 1 GiB. It grows by itself */
     uint64_t log_bytes_keep; /* the log is cut when it holds more of this shard; 0: 64 MiB */
     uint32_t flush_ms;       /* Small writes reach state.mdb so much later at most. 0: 30 s */
-    uint32_t fill_rows;      /* of one piece of a new payload index (shard_fill.h); 0: 1,024 */
+    uint32_t fill_rows;      /* of one piece of a new payload index (shard_fill.h); 0: 4,096 */
 };
 
 /* Opens or creates a shard, and replays its log. Does not read whole segments. SHOAL_ECORRUPT names

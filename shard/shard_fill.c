@@ -5,7 +5,7 @@
 #include "shard/state/field_index.h"
 #include "shard/store/store_doubt.h"
 
-#define PIECES_MAX 32U /* of one transaction */
+#define PIECES_MAX 8U /* of one transaction */
 #define RETRY_MS 1000U
 #define POLL_MS 5U
 
