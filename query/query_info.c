@@ -161,5 +161,3 @@ enum shoal_err query_maintain(const struct collection *c, const struct query_con
     }
     return SHOAL_OK;
 }
-
-/* --- info ------------------------------------------------------------------------------------- */

@@ -4,8 +4,8 @@
  * all of a small shard. A job does the rest, in transactions that end when a batch waits to be
  * applied. Each replica fills at its own pace, and goes on after a restart (state/field_index.h).
  *
- * Meanwhile filters read payloads, by the index's rules. What needs the postings waits for them:
- * the write that asked to, order_by, facets, BM25, and snapshots, which so keep their format.
+ * Meanwhile filters read payloads, by the index's rules. These requests wait for the postings:
+ * a write that asks to wait, order_by, facets, BM25, and snapshots, whose format is thus unchanged.
  *
  * Threads: any. */
 #ifndef SHOAL_SHARD_SHARD_FILL_H

@@ -124,7 +124,7 @@ enum shoal_err store_get(struct store_txn *txn, store_table t, struct slice key,
     return mrc == MDB_SUCCESS ? SHOAL_OK : store__txn_failed(txn, mrc, NULL, "get");
 }
 
-/* As overlay_put. What only LMDB can judge, such as a key's length, counts as too much. */
+/* As overlay_put. An append or a key of invalid length returns SHOAL_EFULL, so LMDB runs it. */
 static enum shoal_err put_lazily(struct store_txn *txn, store_table t, struct slice key, size_t len,
                                  void **room, bool appends, struct errbuf *why)
 {
