@@ -40,7 +40,7 @@ foreach(variable ShoalFaiss_INCLUDE_DIR ShoalFaiss_LIBRARY ShoalFaiss_C_LIBRARY 
 endforeach()
 foreach(file native/Cargo.lock native/CMakeLists.txt native/no_fused.cpp native.sh llama.txt
         llama/CMakeLists.txt llama/core.cmake llama/chat.cmake llama/levels.cmake llama/cpu.c
-        llama/cpu_arm.c llama.sh pdfium.txt pdfium.sh lmdb/Cargo.lock lmdb.sh
+        llama/cpu_arm.c llama.sh pdfium.txt pdfium.sh lmdb.txt lmdb.sh
         qdrant.txt qdrant.sh models.txt models.sh lib.sh install.sh)
     set_property(DIRECTORY APPEND PROPERTY
         CMAKE_CONFIGURE_DEPENDS "${PROJECT_SOURCE_DIR}/deps/${file}")

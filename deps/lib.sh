@@ -183,6 +183,14 @@ crate_source() {
         grep -oE "\"manifest_path\":\"[^\"]*/$2-[0-9][^\"/]*" | cut -d'"' -f4
 }
 
+# download_sdist <requirements.txt> <directory>: the source archive of the package that it pins.
+download_sdist() {
+    local venv
+    venv=$("$DEPS_DIR/venv.sh" build "$DEPS_DIR/tools.txt")
+    "$venv/bin/python" -m pip download --disable-pip-version-check --no-input --no-deps \
+        --no-build-isolation --no-binary :all: --require-hashes -r "$1" -d "$2"
+}
+
 # publish <partial> <final>: the rename that makes an entry complete.
 publish() {
     rm -rf "$2"

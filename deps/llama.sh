@@ -10,12 +10,8 @@
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
 
 make_source() {
-    local venv
-    venv=$("$DEPS_DIR/venv.sh" build "$DEPS_DIR/tools.txt")
     mkdir -p "$FINAL.partial"
-    "$venv/bin/python" -m pip download --disable-pip-version-check --no-input --no-deps \
-        --no-build-isolation --no-binary :all: --require-hashes -r "$DEPS_DIR/llama.txt" \
-        -d "$FINAL.work"
+    download_sdist "$DEPS_DIR/llama.txt" "$FINAL.work"
     tar -xf "$FINAL.work"/*.tar.gz -C "$FINAL.partial" --strip-components=3 \
         --exclude='*/llama.cpp/'{models,docs,tests,examples} \
         --wildcards --no-wildcards-match-slash '*/vendor/llama.cpp'

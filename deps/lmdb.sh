@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# LMDB 0.9.24, from the crate that lmdb/Cargo.lock pins. Its files are Shoal's stored format, and
+# LMDB 0.9, from the Python package that lmdb.txt pins. Its files are Shoal's stored format, and
 # shard/store/ reads their pages, so the system's version must not decide it.
 #
 #   lmdb.sh path     prints its directory: lib/liblmdb.a and include/
@@ -11,8 +11,10 @@ FLAGS=(-std=gnu17 -O2 -g1 -w -fPIC -fno-strict-aliasing -fstack-protector-strong
     -fvisibility=hidden)
 
 compile() {
-    local source
-    source=$(crate_source lmdb lmdb-rkv-sys)/lmdb/libraries/liblmdb
+    local source=$FINAL.work/lib
+    # LMDB_PURE keeps the package's setup.py from looking for `patch` while pip reads its version.
+    LMDB_PURE=1 download_sdist "$DEPS_DIR/lmdb.txt" "$FINAL.work"
+    tar -xf "$FINAL.work"/*.tar.gz -C "$FINAL.work" --strip-components=1
     mkdir -p "$FINAL.partial"/{lib,include}
     cd "$FINAL.partial"
     "$SHOAL_CC" ${SHOAL_CROSS:+"--sysroot=$SHOAL_SYSROOT"} "${FLAGS[@]}" -c "$source"/{mdb,midl}.c
@@ -23,12 +25,13 @@ compile() {
 
 build_lmdb() {
     [ ! -d "$FINAL" ] || return 0
-    rm -rf "$FINAL.partial"
+    rm -rf "$FINAL.partial" "$FINAL.work"
     run_logged LMDB "$SHOAL_CACHE/logs/lmdb-$KEY.log" compile
+    rm -rf "$FINAL.work"
     publish "$FINAL.partial" "$FINAL"
 }
 
-KEY=$(key_of 1 "$(compiler_version)" "${FLAGS[@]}" "$(cat "$DEPS_DIR/lmdb/Cargo.lock")")
+KEY=$(key_of 1 "$(compiler_version)" "${FLAGS[@]}" "$(cat "$DEPS_DIR/lmdb.txt")")
 FINAL="$SHOAL_CACHE/lmdb-$KEY"
 case ${1:-} in
 path) echo "$FINAL" ;;
