@@ -1,5 +1,5 @@
 cmake_minimum_required(VERSION 3.22)
-project(shoal VERSION 0.6.0 DESCRIPTION "Distributed vector search engine for RAG" LANGUAGES C CXX)
+project(shoal VERSION 0.7.0 DESCRIPTION "Distributed vector search engine for RAG" LANGUAGES C CXX)
 
 list(APPEND CMAKE_MODULE_PATH "${CMAKE_CURRENT_SOURCE_DIR}/cmake")
 include(GNUInstallDirs)

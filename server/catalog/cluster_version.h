@@ -20,7 +20,8 @@
 #define CLUSTER_0_4 4U
 #define CLUSTER_0_5 5U
 #define CLUSTER_0_6 6U
-#define CLUSTER_VERSION_OWN CLUSTER_0_6
+#define CLUSTER_0_7 7U
+#define CLUSTER_VERSION_OWN CLUSTER_0_7
 
 /* Prints the command that raises the version to this build's. It is refused with SHOAL_ECONFLICT
  * unless the map still has this epoch, because another node may have joined. */

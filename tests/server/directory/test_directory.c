@@ -508,7 +508,7 @@ static void test_earlier_nodes_are_known_until_the_last_is_upgraded(void **state
     upgrade(d, "{\"release\":5}");
     until(directory_version(d) == CLUSTER_0_5);
     assert_false(directory_may_raise_version(d, world.map));
-    upgrade(d, "{\"release\":6}");
+    upgrade(d, "{\"release\":7}");
     until(directory_may_raise_version(d, world.map));
     die('c');
     until(!directory_may_raise_version(d, world.map));
@@ -526,7 +526,7 @@ static void test_a_recorded_version_is_raised_by_the_next_upgrade(void **state)
     assert_int_equal(directory_wait(d, 0, in(60 * SECONDS)), SHOAL_OK);
     upgrade(d, "{\"release\":5}");
     assert_false(directory_may_raise_version(d, world.map));
-    upgrade(d, "{\"release\":6}");
+    upgrade(d, "{\"release\":7}");
     until(directory_may_raise_version(d, world.map));
     assert_int_equal(directory_version(d), CLUSTER_0_5);
     directory_note_release(d, CLUSTER_0_5, "gateway g");
