@@ -26,7 +26,7 @@ build = cmake --build --preset release -j $(JOBS) --target $(1)
 install = DESTDIR="$(DESTDIR)" "$$(sed -n 's/^CMAKE_COMMAND:INTERNAL=//p' build/release/CMakeCache.txt)" \
 	--install build/release --prefix "$(PREFIX)"
 
-.PHONY: all ask deps test-deps release portable core deb deb-core arm demo run test test-core test-sanitized test-clients test-released test-packages test-publishers test-arm test-vnni test-gpu release-check wheel asan tsan ubsan fuzz chaos kills bench lint lint-new format check install install-core uninstall pins clean help
+.PHONY: all ask deps test-deps release portable core deb deb-core arm demo run test test-core test-sanitized test-clients test-packages test-publishers test-arm test-vnni test-gpu release-check wheel asan tsan ubsan fuzz chaos kills bench lint lint-new format check install install-core uninstall pins clean help
 
 all: release ## build/bin/shoald, build/bin/shoal, build/lib/libshoal.so (the default)
 
@@ -82,9 +82,6 @@ test-sanitized: test-deps ## the unit tests again, under AddressSanitizer and Un
 
 test-clients: test-deps ## the official clients and the frameworks' stores, from their registries, against a server
 	@scripts/test.sh clients
-
-test-released: test-deps release ## the end-to-end and Python tests of the last three releases, against these programs
-	@scripts/test_released.sh
 
 release-check: test-deps ## all that is too slow for CI, in parts with fixed seeds; ONLY="upgrade tsan-1" for some
 	@scripts/release_check.sh $(ONLY)

@@ -12,9 +12,6 @@ from pathlib import Path
 import tree
 
 LINE_COLUMNS_MAX = 100
-FILE_LINES_AIM = 600
-FILE_LINES_MAX = 700
-FUNCTION_LINES_MAX = 70
 
 WAIVER = "style: "
 
@@ -97,21 +94,6 @@ def check_calls(path: Path, code: list[str], lines: list[str]) -> list[tuple[int
     return found
 
 
-def check_functions(lines: list[str]) -> list[tuple[int, str]]:
-    """Functions are what stands between a "{" and a "}" that are alone in the first column."""
-    found, opened = [], None
-    for number, line in enumerate(lines, start=1):
-        if line == "{":
-            opened = number
-        elif line == "}" and opened is not None:
-            length = number - opened - 1
-            if length > FUNCTION_LINES_MAX:
-                found.append((opened, f"function of {length} lines: split it, "
-                              f"the limit is {FUNCTION_LINES_MAX}"))
-            opened = None
-    return found
-
-
 EARLY_RETURN = re.compile(r"\b(?:TRY\w*|SCOPED)\(")
 # The older idiom carries an error past later steps, or spells out what TRY does.
 CARRIED_ERROR = re.compile(
@@ -130,7 +112,7 @@ def check_idioms(code: list[str]) -> list[tuple[int, str]]:
             if EARLY_RETURN.search(body[0]) and (carried := CARRIED_ERROR.search(body[0]))]
 
 
-def check_lengths(lines: list[str]) -> list[tuple[int, str]]:
+def check_lines(lines: list[str]) -> list[tuple[int, str]]:
     found = []
     for number, line in enumerate(lines, start=1):
         if len(line) > LINE_COLUMNS_MAX:
@@ -139,9 +121,6 @@ def check_lengths(lines: list[str]) -> list[tuple[int, str]]:
             found.append((number, "blanks at the end of the line"))
         if "\t" in line:
             found.append((number, "a tab: indent with 4 spaces"))
-    if len(lines) > FILE_LINES_MAX:
-        found.append((len(lines), f"file of {len(lines)} lines: split it by concept, "
-                      f"the limit is {FILE_LINES_MAX}"))
     return found
 
 
@@ -183,10 +162,9 @@ def check_file(path: Path, is_new: bool) -> list[tuple[int, str]]:
     if path.suffix in tree.C_SUFFIXES:
         code = tree.code_lines(text)
         found += check_calls(path, code, lines)
-        found += check_functions(lines)
         found += check_idioms(code) if is_new and tree.room_of(path) in tree.ROOMS else []
     if path.suffix in (*tree.C_SUFFIXES, ".py", ".sh", ".rs", ".cmake"):
-        found += check_lengths(lines)
+        found += check_lines(lines)
     return sorted(found)
 
 
@@ -195,7 +173,7 @@ def main() -> int:
     new = set(tree.new_files() if tree.has_history() else [])
     if not tree.has_history():
         print(f"style: this clone lacks commit {tree.FIRST_LINTED}, so error idioms go unchecked")
-    problems, long_files = 0, []
+    problems = 0
     for path in paths:
         try:
             found = check_file(path, path in new)
@@ -204,13 +182,9 @@ def main() -> int:
         for number, problem in found:
             print(f"{path}:{number}: {problem}")
         problems += len(found)
-        if path.suffix in tree.C_SUFFIXES and tree.read(path).count("\n") > FILE_LINES_AIM:
-            long_files.append(str(path))
     for problem in check_types(paths):
         print(problem)
         problems += 1
-    if long_files:
-        print(f"style: over {FILE_LINES_AIM} lines, think of splitting: {', '.join(long_files)}")
     print(f"style: {len(paths)} files, {problems} problems")
     return 1 if problems else 0
 

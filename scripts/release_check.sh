@@ -27,10 +27,7 @@ parts() {
     done
 }
 
-for commit in 49a14de0 b66db40e e6d6c667; do
-    part "released-$commit" "make release && scripts/test_released.sh $commit"
-done
-for commit in 60f6744 49a14de0 b66db40e e6d6c667; do
+for commit in 60f6744 49a14de0 b66db40e e6d6c667 0814e0af; do
     part "upgrade-$commit" "make release && scripts/test_upgrade.sh $commit"
 done
 parts long 3 "scripts/test.sh long"

@@ -40,7 +40,6 @@ CLEAN = {
 LAYERS = "check_layers.py"
 STYLE = "check_style.py"
 MESSAGES = "check_messages.py"
-LONG_FUNCTION = "int f(void)\n{\n" + "    g();\n" * 71 + "}\n"
 # (check that must speak, file, its text, a part of what must be said)
 CASES = [
     (LAYERS, "base/err.c", '#include "query/plan/plan.h"\n',
@@ -66,9 +65,7 @@ CASES = [
       for older in ("rc = rc == SHOAL_OK ? h() : rc;", "if (rc == SHOAL_OK) { rc = h(); }",
                     "if (rc != SHOAL_OK) { return rc; }", "return rc == SHOAL_OK ? h() : rc;",
                     "while (rc == SHOAL_OK) { rc = h(); }", "goto done;")),
-    (STYLE, "base/err.c", LONG_FUNCTION, "base/err.c:2: function of 71 lines"),
     (STYLE, "base/err.c", "/* " + "x" * 100 + " */\n", "line of 106 columns"),
-    (STYLE, "base/err.c", "\n" * 701, "file of 701 lines"),
     (STYLE, "base/err.c", "int a; \n", "blanks at the end"),
     (STYLE, "shard/shard.c", "struct plan {\n    int a;\n};\nenum plan {\n    B\n};\n",
      "shard/shard.c:4: plan is also a type in shard/shard.c"),

@@ -2,15 +2,15 @@
 # Upgrades clusters of an earlier commit to this build, one process at a time, under load. The
 # programs of that commit are built from git into the cache, once, with the libraries that it pins.
 #
-#   test_upgrade.sh [COMMIT]    by default e6d6c667, the last release
+#   test_upgrade.sh [COMMIT]    by default 0814e0af, the last release
 #
 # SHOAL_BIN_DIR has the programs of this build; by default build/bin, which `make` fills.
 cd "$(dirname "${BASH_SOURCE[0]}")/.." || exit 1
 # shellcheck source=deps/lib.sh
 . deps/lib.sh
 
-COMMIT=$(git rev-parse -q --verify "${1:-e6d6c667}^{commit}") ||
-    die "this clone lacks commit ${1:-e6d6c667}; a shallow one needs \`git fetch --unshallow\`"
+COMMIT=$(git rev-parse -q --verify "${1:-0814e0af}^{commit}") ||
+    die "this clone lacks commit ${1:-0814e0af}; a shallow one needs \`git fetch --unshallow\`"
 export SHOAL_MARCH=native # Commits up to 0.3.0 would compile more for any other CPU.
 # Later ones are built as `make` builds them, so the compiler cache often has their objects.
 PRESET=release WERROR=${SHOAL_WERROR:-OFF}

@@ -37,7 +37,7 @@ jobs:
           git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - uses: actions/checkout@v4
         with:
-          fetch-depth: 0 # The linters and the released tests read earlier commits.
+          fetch-depth: 0 # The linters read earlier commits.
       - uses: actions/cache@v4
         with:
           path: /var/cache/shoal

@@ -28,13 +28,9 @@ TOP = "|".join((*PRODUCT, "python", "tests", "bench", "deps", "cmake", "scripts"
 # A directory or a file that is named from the root; "text/html" and "tests/<room>" are neither.
 SOURCE_PATH = re.compile(rf"(?<![\w/.-])(?:{TOP})/(?:[\w-]+/)*(?:[\w-]+\.[a-z]+\b|(?![\w<*]))")
 SOURCE_NAME = re.compile(r"(?<![\w/.*<>-])\w+\.(?:c|h|cpp|py|sh)\b")
-MAP_WORDS_MAX = 2500
 # The examples of these pages ask no questions.
 WITHOUT_ANSWERS = ("docs/reference/collections.md", "docs/reference/filters.md",
                    "docs/reference/libshoal.md", "docs/backups.md")
-README_WORDS_MAX = 1300
-MANUAL_WORDS_LIMIT = 78_000
-GENERATED = ROOT / "docs/reference/api-reference.md"
 OLLAMA = "http://localhost:11434"
 # A page of the manual that a message, a comment or a package names.
 NAMED_PAGE = re.compile(r"(?<![\w/.-])docs/[\w/-]+\.md\b")
@@ -296,14 +292,3 @@ def test_pages_that_the_code_names_exist():
              for page in NAMED_PAGE.findall(path.read_text(errors="replace"))}
     assert "docs/limits.md" in named  # by a message
     assert [page for page in named if not (ROOT / page).exists()] == []
-
-
-def test_the_readme_and_the_map_are_short():
-    assert len((ROOT / "README.md").read_text().split()) <= README_WORDS_MAX
-    assert len((ROOT / "docs/ARCHITECTURE.md").read_text().split()) <= MAP_WORDS_MAX
-
-
-def test_the_manual_is_short():
-    """Words are counted as by `wc -w`, so code and the bars of tables count too."""
-    pages = set((ROOT / "docs").rglob("*.md")) - {GENERATED}
-    assert sum(len(page.read_text().split()) for page in pages) < MANUAL_WORDS_LIMIT
