@@ -61,7 +61,7 @@ ask demo: export SHOAL_QUICK = $(shell test -d "$$(deps/llama.sh extras path 2>/
 unexport FOLDER Q
 ask: export ASK_FOLDER := $(value FOLDER)
 ask: export ASK_QUESTION := $(value Q)
-ask: ## answers from your own files: make ask FOLDER=~/notes Q="When does the harbour open?"
+ask: ## answers from the manual, or from your own files: make ask FOLDER=~/notes Q="When does the harbour open?"
 	@scripts/ask.sh "$$ASK_FOLDER" "$$ASK_QUESTION"
 
 demo: ## a cluster on this machine: cited answers, a rate limit, a killed node and the local model

@@ -3,14 +3,21 @@
 # the rest.
 #
 #   ask.sh FOLDER QUESTION
+#
+# Without a folder it asks Shoal's manual, and shows how to ask one's own files.
 set -euo pipefail
-root=$(dirname "${BASH_SOURCE[0]}")/..
+root=$(realpath "$(dirname "${BASH_SOURCE[0]}")/..")
 folder=${1:-}
 folder=${folder/#\~\//$HOME/} # Some shells leave the tilde in FOLDER=~/notes.
+question=${2:-}
+example='make ask FOLDER=~/notes Q="When does the harbour open?"'
 
 # A slip is told before the build, which takes minutes.
-if [ -z "$folder" ] || [ -z "${2:-}" ]; then
-    echo 'usage: make ask FOLDER=~/notes Q="When does the harbour open?"' >&2
+if [ -z "$folder" ]; then
+    folder=$root/docs
+    question=${question:-How many replicas does a shard have by default?}
+elif [ -z "$question" ]; then
+    echo "usage: $example" >&2
     exit 2
 elif [ ! -e "$folder" ]; then
     echo "ask: there is no folder $folder" >&2
@@ -19,7 +26,9 @@ fi
 [[ $folder == /* || $folder == ./* ]] || folder=./$folder # A bare word would name a collection.
 # The programs fetch the other encoders themselves, in the background or when a question needs them.
 SHOAL_LEAVE_OUT="later second chat" "$root/scripts/build.sh" >&2
+[ -n "${1:-}" ] || printf '\nAsking the manual in docs/: %s\n\n' "$question" >&2
 status=0
-"$root/build/bin/shoal" ask "$folder" -- "$2" || status=$?
+"$root/build/bin/shoal" ask "$folder" -- "$question" || status=$?
+[ -n "${1:-}" ] || printf '\nTo ask your own files:\n\n    %s\n' "$example" >&2
 SHOAL_LEAVE_OUT="later second" "$root/scripts/build.sh" rest >&2
 exit "$status"

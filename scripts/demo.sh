@@ -5,7 +5,8 @@
 #   demo.sh        starts three shoald processes on free ports, each with a replica of three shards.
 #                  It ingests the Debian Reference, asks as soon as the first chapter is in, limits
 #                  a tenant, and kills a process before the last question. Then it completes the
-#                  build, restarts the cluster and has the local language model write an answer.
+#                  build, restarts the cluster and has the local language model write an answer,
+#                  whose words it shows with the verdict of the check.
 #                  It ends with 0 only if each step did what it shows.
 #   demo.sh run    the same cluster and corpus on the default ports, until Ctrl-C
 #
@@ -139,13 +140,13 @@ limit_a_tenant() {
     [[ $statuses == *200*429 ]] || die "the tenant was not limited"
 }
 
-# The quick build has no language model, so this comes last.
+# The quick build has no language model, so this comes last. The check may withhold what the model
+# wrote, and Shoal then quotes. The trace has the model's words either way.
 let_the_model_write() {
     wait_for_model generator
-    headline "$SECOND_QUESTION (written by the local language model)"
-    shoal ask "$COLLECTION" "$SECOND_QUESTION" --effort thorough | tee "$DATA/answer.txt"
-    shoal ask "$COLLECTION" "$SECOND_QUESTION" --effort thorough --json >"$DATA/answer.json"
-    grep -q '"generated": *true' "$DATA/answer.json" || die "the language model did not write"
+    headline "$SECOND_QUESTION (asking the local language model)"
+    shoal ask "$COLLECTION" "$SECOND_QUESTION" --effort thorough --trace | tee "$DATA/answer.txt"
+    grep -q ' write: .*, and wrote: .' "$DATA/answer.txt" || die "the language model did not write"
 }
 
 # As a crash would. Each shard has two more copies.

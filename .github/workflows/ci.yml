@@ -69,6 +69,7 @@ jobs:
       - uses: actions/checkout@v4
       - shell: bash
         run: |
+          make ask | grep 'three replicas'
           make ask FOLDER=/usr/share/common-licenses \
             Q="When was version 2.0 of the Apache License published?" | tee answer
           grep 'January 2004' answer

@@ -18,7 +18,7 @@ def run(*command, **more):
 
 
 def test_make_ask_tells_a_slip_before_it_builds():
-    assert "usage: make ask FOLDER=" in run("make", "ask", "Q=Why?").stderr
+    assert "usage: make ask FOLDER=" in run("make", "ask", "FOLDER=docs").stderr
     said = run("make", "ask", "FOLDER=it's $(not) \"here\"", "Q=Is it $(5?").stderr
     assert "there is no folder it's $(not) \"here\"" in said
 
@@ -53,13 +53,13 @@ def test_cases_are_counted_and_skipped_ones_as_skipped(tmp_path):
     assert run(sys.executable, "scripts/test_counts.py", report).stdout == "12 4 4 wrong leak\n"
 
 
-def test_programs_status_and_upgrade_page_have_the_one_version(tmp_path):
+def test_programs_status_and_changelog_have_the_one_version(tmp_path):
     version = os.environ["SHOAL_VERSION"]
     for program in "shoald", "shoal":
         assert run(BIN / program, "--version").stdout.split()[-1] == version
     with Shoald(tmp_path / "data") as server:
         assert server.ok("GET", "/v1/status")["version"] == version
-    newest = re.search(r"^## ([\d.]+)$", (ROOT / "docs/upgrade.md").read_text(), re.MULTILINE)
+    newest = re.search(r"^## ([\d.]+)", (ROOT / "CHANGELOG.md").read_text(), re.MULTILINE)
     assert newest[1] == version
 
 

@@ -20,8 +20,9 @@ SCRIPT = """
 unset MAKELEVEL MAKEFLAGS MFLAGS # of a make that runs this test
 git -c safe.directory='*' clone -q "$1" shoal
 cd shoal
-make ask FOLDER=/usr/share/common-licenses Q="When was version 2.0 of the Apache License published?"
+make ask
 times
+make ask FOLDER=/usr/share/common-licenses Q="When was version 2.0 of the Apache License published?"
 build/bin/shoal --json model list >../models-first.json
 build/bin/shoal ask /usr/share/common-licenses "Who publishes the GNU General Public License?" >&2
 make >../again.log 2>&1
@@ -51,6 +52,7 @@ def fetched(listing):
 
 def check(printed, home, hub):
     print(printed)
+    assert re.search(r"three replicas.*\[1\] .*docs/concepts\.md", printed, re.DOTALL)
     assert re.search(r"January 2004.*\[1\] .*Apache-2\.0", printed, re.DOTALL)
     assert "HuggingFaceTB/SmolLM2-360M-Instruct" in fetched(home / "models-first.json")
     assert fetched(home / "models.json") == set(PINNED)
