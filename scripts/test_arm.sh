@@ -17,7 +17,7 @@ compile() {
 }
 compile -o "$OUT/kernels" tests/arm/kernels.c "$OUT/index/libshoal_index.a"
 compile -o "$OUT/tiles" tests/arm/tiles.c "$OUT/slm/libshoal_slm.a"
-compile -o "$OUT/page_size.so" -shared -fPIC tests/arm/page_size.c
+compile -o "$OUT/page_size.so" -shared -fPIC tests/e2e/page_size.c
 
 # Shoal's programs start each other, so the kernel must know QEMU as the interpreter of ARM's
 # programs. It is told so in a namespace of this test alone, which takes Linux 6.7. The CPU is the

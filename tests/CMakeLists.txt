@@ -175,12 +175,27 @@ if(TARGET shoal_shard)
     add_dependencies(e2e_tools test_recorder test_durability)
 endif()
 
-# A wrong clock and a bad disk, to preload.
-add_library(test_machine_faults MODULE e2e/machine_faults.c)
-target_compile_definitions(test_machine_faults PRIVATE _GNU_SOURCE)
-target_link_libraries(test_machine_faults PRIVATE ${CMAKE_DL_LIBS})
-set_target_properties(test_machine_faults PROPERTIES PREFIX "" LIBRARY_OUTPUT_DIRECTORY "${CMAKE_BINARY_DIR}/tests")
-add_dependencies(e2e_tools test_machine_faults)
+# A wrong clock and a bad disk, and larger pages, to preload.
+foreach(name machine_faults page_size)
+    add_library(test_${name} MODULE e2e/${name}.c)
+    target_compile_definitions(test_${name} PRIVATE _GNU_SOURCE)
+    target_link_libraries(test_${name} PRIVATE ${CMAKE_DL_LIBS})
+    set_target_properties(test_${name} PROPERTIES PREFIX "" LIBRARY_OUTPUT_DIRECTORY "${CMAKE_BINARY_DIR}/tests")
+    add_dependencies(e2e_tools test_${name})
+endforeach()
+
+# The store's seeded tests with the pages of ARM kernels; LMDB's largest have 32 KiB. A sanitizer wants to be loaded
+# first.
+if(NOT SHOAL_SANITIZE)
+    add_dependencies(test_shard test_page_size)
+    foreach(subject store_pages store_overlay store_many)
+        foreach(bytes 16384 32768)
+            add_test(NAME test_shard_${subject}_${bytes} COMMAND test_shard ${subject})
+            set_tests_properties(test_shard_${subject}_${bytes} PROPERTIES LABELS "unit;core" TIMEOUT ${unit_timeout}
+                ENVIRONMENT "${SHOAL_TEST_ENVIRONMENT};TEST_PAGE_BYTES=${bytes};LD_PRELOAD=$<TARGET_FILE:test_page_size>")
+        endforeach()
+    endforeach()
+endif()
 
 # End to end: the programs and, for Python, the pinned environment that `make test` fills.
 execute_process(
