@@ -92,7 +92,7 @@ def change_documents(node, headers):
                    headers=headers)["deleted"] == 6
 
 
-@pytest.mark.parametrize("commit", ["60f6744", "49a14de", "b66db40", "e6d6c66"])
+@pytest.mark.parametrize("commit", ["60f6744", "49a14de", "b66db40", "e6d6c66", "0814e0a"])
 def test_a_cluster_opens_whole_and_goes_on(tmp_path, commit):
     unpack(commit, tmp_path)
     kept = json.loads((tmp_path / "kept.json").read_text())
