@@ -4,10 +4,10 @@
 
 Each model is fetched from huggingface.co, converted by `shoal model pull`, and given the same texts
 as transformers or sentence-transformers in float32. The tokens must be equal, and the outputs near.
-It fetches about 10 GB. SmolLM3 is cut down to its first four layers, of which the last has no
-rotary positions. Models marked "saved anew" are written again by the installed libraries, so that
-today's form of their settings is tried, too. ModernBERT's classifiers are seeded heads on the
-weights of an embedder.
+It fetches about 15 GB. Language models are cut down to their first four layers, the last of which
+has no rotary positions in SmolLM3. Models marked "saved anew" are written again by the installed
+libraries, so that today's form of their settings is tried, too. ModernBERT's classifiers are seeded
+heads on the weights of an embedder.
 """
 
 from __future__ import annotations
@@ -154,6 +154,7 @@ MODELS = [
     Model("cross-encoder/nli-deberta-v3-xsmall", "entailment"),
     Model("HuggingFaceTB/SmolLM2-135M-Instruct", "generator", save_four_layers),
     Model("HuggingFaceTB/SmolLM3-3B", "generator", save_four_layers),
+    Model("ibm-granite/granite-3.3-2b-instruct", "generator", save_four_layers),
 ]
 REFERENCES = {"embedder": embed, "reranker": classify, "entailment": classify, "generator": predict}
 

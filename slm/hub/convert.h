@@ -1,10 +1,11 @@
 /* Convert: a model as its publisher stores it (safetensors, config.json, tokenizer.json) to one
  * GGUF file.
  *
- * Llama and SmolLM3 generate. BERT, RoBERTa, XLM-RoBERTa and DistilBERT embed, find answers or
- * judge passages, by the last step that the file has. DeBERTa-v3 judges entailment. Other families,
- * and settings that are not understood, are refused by name before anything is written. Matrices
- * are quantized on the way, a few rows at a time, so that memory does not grow with the model.
+ * Llama, SmolLM3 and Granite generate. BERT, RoBERTa, XLM-RoBERTa and DistilBERT embed, find
+ * answers or judge passages, by the last step that the file has. DeBERTa-v3 judges entailment.
+ * Other families, and settings that are not understood, are refused by name before anything is
+ * written. Matrices are quantized on the way, a few rows at a time, so that memory does not grow
+ * with the model.
  *
  * Threads: any. Blocks for as long as it takes to read the model. */
 #ifndef SHOAL_SLM_HUB_CONVERT_H

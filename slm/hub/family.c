@@ -132,6 +132,7 @@ static const struct family_part modernbert_classifier[] = {
 static const struct family families[] = {
     { FAMILY_LLAMA, "llama", "llama", plain, llama_once, llama_layer, NULL },
     { FAMILY_SMOLLM3, "smollm3", "smollm3", plain, llama_once, llama_layer, NULL },
+    { FAMILY_GRANITE, "granite", "granite", plain, llama_once, llama_layer, NULL },
     { FAMILY_BERT, "bert", "bert", bert_prefixes, bert_once, bert_layer, bert_classifier },
     { FAMILY_ROBERTA, "roberta", "bert", roberta_prefixes, bert_once, bert_layer,
       roberta_classifier },
@@ -149,7 +150,7 @@ static const struct family families[] = {
 
 static bool generates(const struct family *family)
 {
-    return family->type == FAMILY_LLAMA || family->type == FAMILY_SMOLLM3;
+    return family->each_layer == llama_layer;
 }
 
 static struct model_shape shape_of(const struct family *family, struct json_value config)
@@ -260,9 +261,9 @@ enum shoal_err family_find(struct json_value config, bool has_modules, struct mo
     }
     if (family == end) {
         return err_set(why, SHOAL_EUNSUPPORTED,
-                       "models of type \"%.*s\" are not converted here, only llama, smollm3, bert, "
-                       "roberta, xlm-roberta, distilbert, modernbert and deberta-v2: look for a "
-                       "GGUF file of the model",
+                       "models of type \"%.*s\" are not converted here, only llama, smollm3, "
+                       "granite, bert, roberta, xlm-roberta, distilbert, modernbert and "
+                       "deberta-v2: look for a GGUF file of the model",
                        (int)word.len, word.data);
     }
     *out = shape_of(family, config);
@@ -319,6 +320,12 @@ static void put_llama(const struct model_shape *s, struct json_value config,
     put_f32(out, arch, "rope.freq_base", rope_theta(s->family, config));
     put_f32(out, arch, "attention.layer_norm_rms_epsilon",
             json_f64_or(config, "rms_norm_eps", 1e-6));
+    if (s->family->type == FAMILY_GRANITE) {
+        put_f32(out, arch, "embedding_scale", json_f64_or(config, "embedding_multiplier", 1));
+        put_f32(out, arch, "attention.scale", json_f64_or(config, "attention_multiplier", 1));
+        put_f32(out, arch, "residual_scale", json_f64_or(config, "residual_multiplier", 1));
+        put_f32(out, arch, "logit_scale", json_f64_or(config, "logits_scaling", 1));
+    }
 }
 
 static void put_bert(const struct model_shape *s, struct json_value config,

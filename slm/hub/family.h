@@ -35,6 +35,7 @@ struct family_part {
 enum family_type {
     FAMILY_LLAMA,
     FAMILY_SMOLLM3,
+    FAMILY_GRANITE, /* Llama with four multipliers */
     FAMILY_BERT,
     FAMILY_ROBERTA, /* XLM-RoBERTa differs only in its tokenizer. */
     FAMILY_DISTILBERT,

@@ -43,6 +43,17 @@ static const struct known_setting llama[] = {
     { .names = NULL },
 };
 
+static const struct known_setting granite[] = {
+    { "hidden_size intermediate_size num_hidden_layers num_attention_heads num_key_value_heads "
+      "rms_norm_eps rope_theta embedding_multiplier attention_multiplier residual_multiplier "
+      "logits_scaling",
+      SETTING_NUMBER },
+    { "hidden_act", "\"silu\"" },
+    { "attention_bias mlp_bias", SETTING_FLAG },
+    { "rope_parameters rope_scaling", SETTING_ANY }, /* A function below checks these. */
+    { .names = NULL },
+};
+
 static const struct known_setting rope[] = {
     { "rope_theta", SETTING_NUMBER },
     { "rope_type type", "\"default\"" },
@@ -209,6 +220,7 @@ enum shoal_err family_settings_check(const struct model_shape *shape, struct jso
     static const struct known_setting *const tables[] = {
         [FAMILY_LLAMA] = llama,
         [FAMILY_SMOLLM3] = llama,
+        [FAMILY_GRANITE] = granite,
         [FAMILY_BERT] = bert,
         [FAMILY_ROBERTA] = bert,
         [FAMILY_DISTILBERT] = distilbert,
@@ -217,7 +229,7 @@ enum shoal_err family_settings_check(const struct model_shape *shape, struct jso
     };
     const struct known_setting *table = tables[shape->family->type];
     TRY(known_settings_check("config.json", config, table, common, why));
-    if (table == llama) {
+    if (table == llama || table == granite) {
         return check_llama(shape, config, why);
     }
     if (table == modernbert) {

@@ -214,7 +214,7 @@ def sentence_piece(letters, merges):
     return tokenizer, config, len(tokens)
 
 
-def tiny_llama(dim=64, layers=2, heads=4, key_heads=2, inner=96, spm=None):
+def tiny_llama(dim=64, layers=2, heads=4, key_heads=2, inner=96, spm=None, lively=False):
     specials = ["<|endoftext|>", "<|im_start|>", "<|im_end|>"]
     tokens = [*specials, *byte_letters(), "th", "in"]
     tokens = range(spm[2]) if spm else tokens
@@ -257,7 +257,7 @@ def tiny_llama(dim=64, layers=2, heads=4, key_heads=2, inner=96, spm=None):
             "bos_token": "<|im_start|>", "eos_token": "<|im_end|>",
             "chat_template": template}).encode(),
         "generation_config.json": json.dumps({"temperature": 0.5, "top_p": 0.7}).encode(),
-        "model.safetensors": safetensors(shapes, 1),
+        "model.safetensors": safetensors(shapes, 1, lively),
     }
 
 

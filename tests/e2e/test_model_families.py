@@ -33,6 +33,10 @@ PUBLISHED = {
     "prompted": lambda: changed(tiny_bert(lively=True), "config_sentence_transformers.json",
                                 prompts={"query": "q ", "document": "d "}),
     "llama": lambda: tiny_llama(layers=1),
+    "granite": lambda: changed(
+        tiny_llama(lively=True), "config.json", model_type="granite",
+        architectures=["GraniteForCausalLM"], tie_word_embeddings=True, embedding_multiplier=6,
+        attention_multiplier=1.5, residual_multiplier=0.7, logits_scaling=0.8),
 }
 
 
@@ -141,6 +145,14 @@ def test_deberta_judges_entailment(server):
     reply = json.loads(head[head.index(b'{"'):head.rindex(b"}") + 1])
     assert reply["probabilities"][0] == pytest.approx([0.4384, 0.1737, 0.3879], abs=0.005)
     assert reply["truncated"] == [1]
+
+
+def test_granite_applies_its_four_multipliers(server):
+    chat = {"model": "granite", "max_tokens": 1, "temperature": 0, "logprobs": True,
+            "top_logprobs": 3, "messages": [{"role": "user", "content": SECOND}]}
+    [first] = server.ok("POST", "/v1/chat/completions", chat)["choices"][0]["logprobs"]["content"]
+    likeliest = [top["logprob"] for top in first["top_logprobs"]]
+    assert likeliest == pytest.approx([-0.5222, -4.4622, -4.5695], abs=0.05)
 
 
 def test_a_language_model_is_loaded_from_its_parts(server):
