@@ -1,4 +1,4 @@
-"""Writes the stopped shard that test_large_pages.py opens, by the programs of a release up to 0.6.0:
+"""Writes the stopped shard that test_large_pages.py opens, by a release up to 0.6.0:
 
     SHOAL_BIN_DIR=BUILD/bin PYTHONPATH=tests/e2e python tests/e2e/earlier/write_stopped.py COMMIT
 
