@@ -8,13 +8,13 @@
 /* Rows compared between two visits to the heap: their keys stay in the first cache level. */
 #define BLOCK_ROWS 256
 
-/* True when a ranks before b. A total order: equal scores rank by row. */
-static bool ranks_before(enum distance d, struct scan_hit a, struct scan_hit b)
+/* True when a ranks before b. The order is total. */
+static inline bool ranks_before(const struct topk *t, struct scan_hit a, struct scan_hit b)
 {
-    if (distance_better(d, a.score, b.score)) {
-        return true;
+    if (__builtin_expect(a.score == b.score, 0)) {
+        return tie_order_compare(&t->ties, a.row, b.row) < 0;
     }
-    return a.score == b.score && a.row < b.row;
+    return distance_better(t->distance, a.score, b.score);
 }
 
 void topk_init(struct topk *t, enum distance d, struct scan_hit *room, size_t k)
@@ -23,13 +23,18 @@ void topk_init(struct topk *t, enum distance d, struct scan_hit *room, size_t k)
     *t = (struct topk){ .hits = room, .k = k, .distance = d };
 }
 
+void topk_clear(struct topk *t)
+{
+    t->len = 0;
+}
+
 /* The heap has the worst hit at its root: the one to go when a better comes. */
 static void heap_up(struct topk *t, size_t at)
 {
     struct scan_hit hit = t->hits[at];
     while (at > 0) {
         size_t parent = (at - 1) / 2;
-        if (!ranks_before(t->distance, t->hits[parent], hit)) {
+        if (!ranks_before(t, t->hits[parent], hit)) {
             break;
         }
         t->hits[at] = t->hits[parent];
@@ -46,10 +51,10 @@ static void heap_down(struct topk *t, size_t at)
         if (child >= t->len) {
             break;
         }
-        if (child + 1 < t->len && ranks_before(t->distance, t->hits[child], t->hits[child + 1])) {
+        if (child + 1 < t->len && ranks_before(t, t->hits[child], t->hits[child + 1])) {
             child++;
         }
-        if (!ranks_before(t->distance, hit, t->hits[child])) {
+        if (!ranks_before(t, hit, t->hits[child])) {
             break;
         }
         t->hits[at] = t->hits[child];
@@ -69,10 +74,22 @@ void topk_push(struct topk *t, uint64_t row, float score)
         heap_up(t, t->len++);
         return;
     }
-    if (ranks_before(t->distance, hit, t->hits[0])) {
+    if (ranks_before(t, hit, t->hits[0])) {
         t->hits[0] = hit;
         heap_down(t, 0);
     }
+}
+
+bool topk_wants(const struct topk *t, uint64_t row, float score)
+{
+    return t->len < t->k ||
+           ranks_before(t, (struct scan_hit){ .row = row, .score = score }, t->hits[0]);
+}
+
+bool topk_ends_in_tie(const struct topk *t)
+{
+    return (t->len > 1 && t->hits[1].score == t->hits[0].score) ||
+           (t->len > 2 && t->hits[2].score == t->hits[0].score);
 }
 
 void topk_finish(struct topk *t)

@@ -10,6 +10,7 @@
 
 #include "base/err.h"
 #include "base/point/element.h"
+#include "index/tie_order.h"
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -25,14 +26,21 @@ struct topk {
     size_t len;
     size_t k;
     enum distance distance;
+    struct tie_order ties; /* by row, unless the caller sets another before the first push */
 };
 
 /* `room` has room for k hits and outlives the topk. Allocates nothing. k >= 1. */
 void topk_init(struct topk *t, enum distance d, struct scan_hit *room, size_t k);
+/* Drops all hits, and keeps the order. */
+void topk_clear(struct topk *t);
 void topk_push(struct topk *t, uint64_t row, float score);
+/* Whether topk_push would keep the row with this score, which is a number. */
+bool topk_wants(const struct topk *t, uint64_t row, float score);
+/* Whether the worst hit has the score of another. Not after topk_finish. */
+bool topk_ends_in_tie(const struct topk *t);
 /* Keys (kernel/kernel.h) above it belong to scores that would not be kept. */
 float topk_bound(const struct topk *t);
-/* Sorts the hits: best first, equal scores by row. Nothing may be pushed afterwards. */
+/* Sorts the hits: best first, equal scores in their tie order. Nothing may be pushed afterwards. */
 void topk_finish(struct topk *t);
 
 /* The score of the first of `rows`, as base/point/distance.h defines it. */
