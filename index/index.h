@@ -37,6 +37,7 @@
 #include "base/err.h"
 #include "base/point/element.h"
 #include "base/slice.h"
+#include "index/tie_order.h"
 
 #include <stdatomic.h>
 #include <stdbool.h>
@@ -134,6 +135,7 @@ struct index_query {
      * this share of its hits. 0: nprobe is trusted. */
     float late_hits_max;
     const struct index_filter *filter; /* NULL: all rows */
+    struct tie_order ties;             /* of rows in stored order */
     bool exact;                        /* compare every allowed row by its vector */
     /* To measure recall: the search enters a graph as if this row were not in it, and follows no
      * links of lists. The row may still be among the hits. */
@@ -208,8 +210,8 @@ size_t index_sketches_len(const struct index *ix);
 bool index_lacks_sketches(const struct index *ix, enum index_codec codec);
 void index_close(struct index *ix); /* NULL is fine */
 
-/* Writes up to k hits, best first, equal scores by row; *n_out says how many. `hits` has room for
- * k. With a filter every hit is an allowed row. SHOAL_EINVAL, SHOAL_ENOMEM. */
+/* Writes up to k hits, best first, equal scores by q->ties; *n_out says how many. `hits` has room
+ * for k. With a filter every hit is an allowed row. SHOAL_EINVAL, SHOAL_ENOMEM. */
 SHOAL_MUST_CHECK enum shoal_err index_search(const struct index *ix, const struct index_query *q,
                                              struct index_hit *hits, size_t *n_out,
                                              struct errbuf *why);

@@ -106,9 +106,11 @@ enum shoal_err search__prepare(struct search *s, struct errbuf *why)
         s->vector = vector;
     }
     topk_init(&s->top, s->space.distance, hits, k);
+    s->top.ties = s->ties;
     s->candidates = (struct topk){ .k = 0 };
     if (candidates > 0) {
         topk_init(&s->candidates, s->space.distance, hits + k, candidates);
+        s->candidates.ties = s->ties;
     }
     return SHOAL_OK;
 }
@@ -420,7 +422,7 @@ static enum shoal_err search_share(struct search *s, const struct segment_view *
         less.ef = iq.ef / 2 > few ? iq.ef / 2 : few;
         enum shoal_err rc = search_rows(s, v, &less, n_out, why);
         if (rc != SHOAL_OK || *n_out < few ||
-            !distance_better(s->top.distance, s->room[few - 1].score, s->top.hits[0].score)) {
+            distance_better(s->top.distance, s->top.hits[0].score, s->room[few - 1].score)) {
             return rc;
         }
     }
@@ -436,7 +438,9 @@ static enum shoal_err search_index(struct search *s, const struct segment_view *
         iq.nprobe = lists_effort(s, v->segment, iq.ef);
         iq.late_hits_max = late_hits_max(s, RECALL_DEFAULT);
     }
-    if (kind == INDEX_IVF_FLAT && s->space.kind == VECTOR_DENSE && s->top.len == s->top.k) {
+    /* Estimates may rule out a row that is just as good as the worst hit, and it may win a tie. */
+    if (kind == INDEX_IVF_FLAT && s->space.kind == VECTOR_DENSE && s->top.len == s->top.k &&
+        !topk_ends_in_tie(&s->top)) {
         iq.has_worst = true;
         iq.worst = s->top.hits[0].score;
     }
@@ -615,7 +619,7 @@ static enum shoal_err search_and_rescore(struct search *s, struct errbuf *why)
     }
     *s->plan = before;
     s->candidates = (struct topk){ .k = 0 };
-    topk_init(&s->top, s->top.distance, s->top.hits, s->top.k);
+    topk_clear(&s->top);
     return search_segments(s, why);
 }
 

@@ -72,6 +72,7 @@ struct search {
     bool filtered;
     bool is_sample;         /* It is to find what an earlier search missed. */
     struct index_hit *room; /* k and spare ones */
+    struct tie_order ties;  /* of the codes of rows: by their ids */
     struct topk top;
     struct topk candidates; /* of search__rescore; its k is 0 where each segment rescores */
     size_t lost;            /* of the best, those that were deleted since, and graphs of tenants */
@@ -87,6 +88,17 @@ static inline uint64_t search_code(size_t segment, uint32_t ordinal)
 static inline uint64_t search_growing_code(size_t chunk, uint32_t at)
 {
     return (uint64_t)SEARCH_GROWING << 32 | (chunk * CHUNK_ROWS + at);
+}
+
+static inline struct row_place search_place(uint64_t code)
+{
+    const uint32_t low = (uint32_t)code;
+    if (code >> 32 == SEARCH_GROWING) {
+        return (struct row_place){ .segment = SIZE_MAX,
+                                   .chunk = low / CHUNK_ROWS,
+                                   .at = low % CHUNK_ROWS };
+    }
+    return (struct row_place){ .segment = (size_t)(code >> 32), .at = low };
 }
 
 static inline bool search_is_lazy(const struct search *s)
