@@ -298,6 +298,11 @@ size_t ivf_sift_list(struct ivf_sift *s, const struct near *list, const struct n
     return allowed;
 }
 
+void ivf_sift_flush(struct ivf_sift *s)
+{
+    compare_passed(s);
+}
+
 void ivf_sift_finish(struct ivf_sift *s)
 {
     space_scan_listed(s->space, s->rows, s->len, s->best);

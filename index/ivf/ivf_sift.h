@@ -58,6 +58,8 @@ size_t ivf_sift_len(const struct ivf_sift *s, const struct near *list);
 size_t ivf_sift_list(struct ivf_sift *s, const struct near *list, const struct near *next);
 /* Compares a row by its code, unless that was done before. */
 void ivf_sift_row(struct ivf_sift *s, uint32_t row);
+/* Compares the rows that have passed and still wait. */
+void ivf_sift_flush(struct ivf_sift *s);
 /* Feeds `best` what is left, and releases the sift. */
 void ivf_sift_finish(struct ivf_sift *s);
 

@@ -44,6 +44,7 @@ static void segment_free(struct segment *s)
 {
     for (uint32_t i = 0; s->spaces != NULL && i < s->m.spaces_len; i++) {
         index_close(s->spaces[i].index);
+        mem_free(atomic_load(&s->spaces[i].contrast));
         filter_cache_release(&s->spaces[i].filters);
         tenant_graphs_close(s->spaces[i].tenants);
         segment__close_sparse(&s->spaces[i]);
