@@ -3,9 +3,11 @@
 #include "base/mem.h"
 #include "base/scope.h"
 #include "index/choose.h"
+#include "index/copies.h"
 #include "index/hnsw/hnsw_graph.h"
 #include "index/index_ops.h"
 #include "index/ivf/ivf.h"
+#include "index/plateau.h"
 #include "index/prepared.h"
 #include "index/progress.h"
 #include "index/quantize/codec.h"
@@ -426,25 +428,41 @@ static enum shoal_err check_query(const struct index *ix, const struct index_que
     return SHOAL_OK;
 }
 
-/* An exact search, and what a filter lists, are compared without asking the kind. */
+/* Such a query gives all rows the same score, so the index cannot lead to the first of them. */
+static bool is_blank(const struct index *ix, const struct index_query *q)
+{
+    if (!distance_higher_is_better(ix->rows.distance)) {
+        return false;
+    }
+    for (size_t i = 0; i < ix->rows.vectors.dim; i++) {
+        if (q->vector[i] != 0) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* Whether all allowed rows are compared, without asking the kind. */
+static bool scans(const struct index *ix, const struct index_query *q)
+{
+    return q->exact || (q->filter != NULL && q->filter->listed != NULL) || is_blank(ix, q);
+}
+
 static enum shoal_err ask_kind(const struct index *ix, const struct index_space *space,
                                const struct index_query *q, struct shortlist *best,
                                struct errbuf *why)
 {
-    if (q->exact || (q->filter != NULL && q->filter->listed != NULL)) {
+    if (scans(ix, q)) {
         space_scan(space, q->filter, best);
         return SHOAL_OK;
     }
     return ix->ops->search(ix->state, space, q, best, why);
 }
 
-static enum shoal_err search_kind(const struct index *ix, const struct index_space *space,
-                                  const struct index_query *q, struct shortlist *best,
-                                  struct errbuf *why)
+static enum shoal_err continue_kind(const struct index *ix, const struct index_space *space,
+                                    const struct index_query *q, struct shortlist *best,
+                                    struct errbuf *why)
 {
-    if (q->progress == NULL) {
-        return ask_kind(ix, space, q, best, why);
-    }
     TRY(progress_prepare(ix->ops, ix->state, space, q, best->k, why));
     struct index_space continued = *space;
     struct index_progress *p = continued.progress = *q->progress;
@@ -453,11 +471,31 @@ static enum shoal_err search_kind(const struct index *ix, const struct index_spa
     return SHOAL_OK;
 }
 
+/* Fills `best`, which is empty, and trims it. */
+static enum shoal_err search_kind(const struct index *ix, const struct index_space *space,
+                                  const struct index_query *q, struct shortlist *best,
+                                  struct errbuf *why)
+{
+    space_set_order(space, q->ties, best);
+    TRY((q->progress == NULL ? ask_kind : continue_kind)(ix, space, q, best, why));
+    if (q->has_worst && space_takes_sketches(space)) {
+        rescore_drop_worse(space, q->worst, best);
+    }
+    shortlist_trim(best);
+    return space_takes_sketches(space) && ix->ops->home_of != NULL && !scans(ix, q)
+               ? copies_complete(ix->ops, ix->state, space, q->filter, best, why)
+               : SHOAL_OK;
+}
+
 /* Moves what a search kept to `top`, with the scores that its keys stand for. */
 static void take_keys(const struct shortlist *best, struct topk *top)
 {
     for (size_t i = 0; i < best->len; i++) {
         topk_push(top, best->rows[i], kernel_score(top->distance, best->keys[i]));
+    }
+    if (best->cut_len > 0) {
+        const struct scan_hit last = { best->cut_row, kernel_score(top->distance, best->bound) };
+        top->dropped = (struct topk_dropped){ .len = best->cut_len, .last = last };
     }
 }
 
@@ -476,10 +514,9 @@ static enum shoal_err search_vectors(const struct index *ix, const struct index_
                                      struct shortlist *best, struct topk *top, struct errbuf *why)
 {
     const struct index_space space = space_of_vectors(ix, q);
-    const enum shoal_err rc = search_kind(ix, &space, q, best, why);
-    shortlist_trim(best);
+    TRY(search_kind(ix, &space, q, best, why));
     take_keys(best, top);
-    return rc;
+    return SHOAL_OK;
 }
 
 size_t index_pool_len(const struct index *ix, const struct index_query *q)
@@ -513,7 +550,7 @@ static enum shoal_err search_pool(const struct index *ix, const struct index_que
     }
     size_t query_len = ix->codes.ops->query_len(ix->rows.vectors.dim);
     query_len = (query_len + 63) / 64 * 64;
-    char *room = mem_aligned(query_len + SHORTLIST_BYTES(pool));
+    SCOPED(mem_free) char *room = mem_aligned(query_len + SHORTLIST_BYTES(pool));
     if (room == NULL) {
         return err_set(why, SHOAL_ENOMEM, "out of memory for a search");
     }
@@ -533,18 +570,13 @@ static enum shoal_err search_pool(const struct index *ix, const struct index_que
         .vectors_on_disk = q->vectors_on_disk,
         .codes_on_disk = q->codes_on_disk,
     };
-    const enum shoal_err rc = search_kind(ix, &space, &by_codes, &best, why);
-    if (q->has_worst && space_takes_sketches(&space)) {
-        rescore_drop_worse(&space, q->worst, &best);
-    }
-    shortlist_trim(&best);
+    TRY(search_kind(ix, &space, &by_codes, &best, why));
     if (q->no_rescore) {
         take_keys(&best, top);
     } else if (best.len > 0) {
         *was_enough = rescore(&space, &best, top);
     }
-    mem_free(room);
-    return rc;
+    return SHOAL_OK;
 }
 
 /* Behind a filter that excludes the nearest rows, many are about equally far. Their codes cannot
@@ -561,8 +593,41 @@ static enum shoal_err search_codes(const struct index *ix, const struct index_qu
             return rc;
         }
         wider.oversampling = (float)(POOL_GROWTH * index_pool_len(ix, &wider)) / (float)q->k;
-        topk_init(top, top->distance, top->hits, top->k);
+        topk_clear(top);
     }
+}
+
+/* The search of plateau.h. */
+static enum shoal_err search_wider(const void *index, const struct index_query *q, struct topk *top,
+                                   struct errbuf *why)
+{
+    const struct index *ix = index;
+    if (goes_by_codes(ix, q)) {
+        return search_codes(ix, q, top, why);
+    }
+    SCOPED(mem_free) char *room = mem_aligned(SHORTLIST_BYTES(q->k));
+    if (room == NULL) {
+        return err_set(why, SHOAL_ENOMEM, "out of memory for %zu hits", q->k);
+    }
+    struct shortlist best;
+    shortlist_init(&best, q->k, room);
+    return search_vectors(ix, q, &best, top, why);
+}
+
+/* Estimates have no ties to complete, and a scan of vectors has met all of them. */
+static enum shoal_err complete_ties(const struct index *ix, const struct index_query *q,
+                                    struct topk *top, struct errbuf *why)
+{
+    const bool by_codes = goes_by_codes(ix, q);
+    if (q->exact || (by_codes ? q->no_rescore : scans(ix, q) || ix->ops->kind == INDEX_FLAT)) {
+        return SHOAL_OK;
+    }
+    const struct plateau_search search = { .run = search_wider,
+                                           .arg = ix,
+                                           .vectors = ix->rows.vectors,
+                                           .rows = ix->rows.rows,
+                                           .pool = by_codes ? index_pool_len(ix, q) : SIZE_MAX };
+    return plateau_complete(&search, q, top, why);
 }
 
 /* Returns how many they are. */
@@ -587,8 +652,10 @@ static enum shoal_err search_in(const struct index *ix, const struct index_query
     const size_t most = q->k + q->spare_hits;
     shortlist_init(&best, q->k, room);
     topk_init(&top, ix->rows.distance, (void *)(room + SHORTLIST_BYTES(most)), most);
+    top.ties = q->ties;
     TRY(goes_by_codes(ix, q) ? search_codes(ix, q, &top, why)
                              : search_vectors(ix, q, &best, &top, why));
+    TRY(complete_ties(ix, q, &top, why));
     *n_out = write_hits(ix, &top, hits);
     return SHOAL_OK;
 }
@@ -605,12 +672,14 @@ static enum shoal_err scan_together(const struct index *ix, const struct index_q
     }
     for (size_t i = 0; i < q->vectors_len; i++) {
         shortlist_init(&best[i], q->k, room + (i * SHORTLIST_BYTES(q->k)));
+        space_set_order(&space, q->ties, &best[i]);
     }
     space_scan_together(&space, q->filter, q->vectors_len, best);
     for (size_t i = 0; i < q->vectors_len; i++) {
         struct topk top;
         topk_init(&top, ix->rows.distance,
                   (void *)(room + (q->vectors_len * SHORTLIST_BYTES(q->k))), q->k);
+        top.ties = q->ties;
         shortlist_trim(&best[i]);
         take_keys(&best[i], &top);
         *n_out += write_hits(ix, &top, hits + *n_out);

@@ -43,6 +43,9 @@ struct index_ops {
     enum shoal_err (*search)(const void *state, const struct index_space *space,
                              const struct index_query *q, struct shortlist *best,
                              struct errbuf *why);
+    /* The rows among which all copies of a row's vector lie (copies.h). NULL if `search` finds all
+     * copies of a row that it finds. */
+    struct row_range (*home_of)(const void *state, uint32_t row);
     /* Releases what `search` has kept in the space's progress (progress.h). May be NULL. */
     void (*end)(const void *state, void *own);
     enum shoal_err (*validate)(const void *state, const struct index_rows *rows,

@@ -29,6 +29,7 @@ enum shoal_err progress_prepare(const struct index_ops *ops, const void *state,
     struct index_progress *p = *q->progress;
     if (p != NULL && p->state == state && p->allowed == now.allowed &&
         p->by_codes == now.by_codes && p->compared.k >= wanted) {
+        space_set_order(space, q->ties, &p->compared); /* Each step lends an order of its own. */
         return SHOAL_OK;
     }
     index_progress_free(p);
@@ -39,5 +40,6 @@ enum shoal_err progress_prepare(const struct index_ops *ops, const void *state,
     }
     *p = now;
     shortlist_init(&p->compared, kept, p + 1);
+    space_set_order(space, q->ties, &p->compared);
     return SHOAL_OK;
 }

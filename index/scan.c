@@ -26,6 +26,7 @@ void topk_init(struct topk *t, enum distance d, struct scan_hit *room, size_t k)
 void topk_clear(struct topk *t)
 {
     t->len = 0;
+    t->dropped.len = 0;
 }
 
 /* The heap has the worst hit at its root: the one to go when a better comes. */
@@ -75,15 +76,19 @@ void topk_push(struct topk *t, uint64_t row, float score)
         return;
     }
     if (ranks_before(t, hit, t->hits[0])) {
+        const struct scan_hit worst = t->hits[0];
         t->hits[0] = hit;
         heap_down(t, 0);
+        hit = worst;
+    }
+    if (__builtin_expect(hit.score == t->hits[0].score, 0)) {
+        t->dropped = (struct topk_dropped){ .len = topk_dropped_ties(t) + 1, .last = hit };
     }
 }
 
-bool topk_wants(const struct topk *t, uint64_t row, float score)
+size_t topk_dropped_ties(const struct topk *t)
 {
-    return t->len < t->k ||
-           ranks_before(t, (struct scan_hit){ .row = row, .score = score }, t->hits[0]);
+    return t->dropped.len > 0 && t->dropped.last.score == t->hits[0].score ? t->dropped.len : 0;
 }
 
 bool topk_ends_in_tie(const struct topk *t)

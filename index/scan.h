@@ -21,12 +21,19 @@ struct scan_hit {
     float score;
 };
 
+/* The last rows that a topk has dropped while its worst hit had their score. */
+struct topk_dropped {
+    size_t len;
+    struct scan_hit last;
+};
+
 struct topk {
     struct scan_hit *hits; /* the caller's; room for k */
     size_t len;
     size_t k;
     enum distance distance;
     struct tie_order ties; /* by row, unless the caller sets another before the first push */
+    struct topk_dropped dropped;
 };
 
 /* `room` has room for k hits and outlives the topk. Allocates nothing. k >= 1. */
@@ -34,10 +41,10 @@ void topk_init(struct topk *t, enum distance d, struct scan_hit *room, size_t k)
 /* Drops all hits, and keeps the order. */
 void topk_clear(struct topk *t);
 void topk_push(struct topk *t, uint64_t row, float score);
-/* Whether topk_push would keep the row with this score, which is a number. */
-bool topk_wants(const struct topk *t, uint64_t row, float score);
 /* Whether the worst hit has the score of another. Not after topk_finish. */
 bool topk_ends_in_tie(const struct topk *t);
+/* How many rows with the score of the worst hit were dropped. Not after topk_finish. */
+size_t topk_dropped_ties(const struct topk *t);
 /* Keys (kernel/kernel.h) above it belong to scores that would not be kept. */
 float topk_bound(const struct topk *t);
 /* Sorts the hits: best first, equal scores in their tie order. Nothing may be pushed afterwards. */

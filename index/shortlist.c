@@ -1,13 +1,12 @@
 #include "index/shortlist.h"
 
-#include "base/order.h"
+#include "base/heap.h"
 #include "index/kernel/avx512.h"
 #include "index/kernel/clones.h"
 #include "index/key_rank.h"
 
 #include <assert.h>
 #include <math.h>
-#include <stdlib.h>
 #include <string.h>
 
 #if defined(__x86_64__)
@@ -23,6 +22,13 @@ void shortlist_init(struct shortlist *s, size_t k, void *room)
                              .bound = INFINITY,
                              .keys = room,
                              .rows = (uint32_t *)room + cap };
+}
+
+void shortlist_clear(struct shortlist *s)
+{
+    s->len = 0;
+    s->bound = INFINITY;
+    s->cut_len = 0;
 }
 
 /* --- cutting ---------------------------------------------------------------------------------- */
@@ -48,14 +54,48 @@ CLONED static void keep_up_to(struct shortlist *s, float key)
     s->len = n;
 }
 
-/* Leaves k, of which the worst are those of the least rows with `worst` for a key, which is that of
- * more rows than there is room for. */
-static void keep_of_equals(struct shortlist *s, float worst)
+/* The last key in a direction, +1 or -1, that gives the same score as `key`. */
+static float last_equal(const struct shortlist *s, float key, int direction)
 {
-    keep_up_to(s, worst);
+    if (!s->has_squares || !(key > 0 && key < INFINITY)) {
+        return key;
+    }
+    const float score = sqrtf(key);
+    uint32_t rank = rank_of(key);
+    while (sqrtf(key_of(rank + (uint32_t)direction)) == score) {
+        rank += (uint32_t)direction;
+    }
+    return key_of(rank);
+}
+
+static int compare_tied(const void *a, const void *b, void *ties)
+{
+    return tie_order_compare(ties, *(const uint32_t *)a, *(const uint32_t *)b);
+}
+
+/* Moves the first `wanted` of `len` rows in the tie order to the front. Most of a great many tied
+ * rows cost one comparison. */
+static void select_tied(struct shortlist *s, uint32_t *rows, size_t len, size_t wanted)
+{
+    const struct heap h = { rows, sizeof(*rows), compare_tied, &s->ties, NULL };
+    for (size_t i = 0; i < len; i++) {
+        const uint32_t row = rows[i];
+        if (i < wanted) {
+            heap_put(h, i + 1, i, &row);
+        } else if (tie_order_compare(&s->ties, row, rows[0]) < 0) {
+            rows[i] = rows[0];
+            heap_put(h, wanted, 0, &row);
+        }
+    }
+}
+
+/* Drops rows that have the score of the bound, until k are left or none has it. No row is worse. */
+static void cut_ties(struct shortlist *s)
+{
+    const float least = last_equal(s, s->bound, -1);
     size_t better = 0;
     for (size_t i = 0; i < s->len; i++) {
-        if (s->keys[i] < worst) {
+        if (s->keys[i] < least) {
             float key = s->keys[i];
             uint32_t row = s->rows[i];
             s->keys[i] = s->keys[better];
@@ -64,9 +104,13 @@ static void keep_of_equals(struct shortlist *s, float worst)
             s->rows[better++] = row;
         }
     }
-    assert(better < s->k && s->k <= s->len);
-    qsort(s->rows + better, s->len - better, sizeof(*s->rows), order_u32);
-    s->len = s->k;
+    if (better < s->k) {
+        select_tied(s, s->rows + better, s->len - better, s->k - better);
+    }
+    const size_t kept = better < s->k ? s->k : better;
+    s->cut_len += s->len - kept;
+    s->cut_row = s->rows[s->len - 1];
+    s->len = kept;
 }
 
 /* The ranks of the nearest and of the farthest row. */
@@ -111,11 +155,12 @@ static void cut(struct shortlist *s, size_t most)
 {
     assert(s->len >= s->k && most >= s->k);
     size_t found = 0;
-    s->bound = key_for(s, s->k, most, &found);
-    if (found > most) {
-        keep_of_equals(s, s->bound);
-    } else {
-        keep_up_to(s, s->bound);
+    const float bound = last_equal(s, key_for(s, s->k, most, &found), +1);
+    keep_up_to(s, bound);
+    s->cut_len = bound == s->bound ? s->cut_len : 0;
+    s->bound = bound;
+    if (s->len > most) {
+        cut_ties(s);
     }
     assert(s->len >= s->k && s->len <= most);
 }

@@ -4,13 +4,16 @@
  * drops all rows behind it. These are loops without branches over plain arrays: for a k of hundreds
  * they take a fraction of the time of a heap, and for ten no more.
  *
- * Keys are those of kernels, lower is better. Equal keys rank by row, so the result does not depend
- * on the order in which rows come.
+ * Keys are those of kernels, lower is better. Rows with equal scores rank by a tie order, so the
+ * result does not depend on the order in which they come.
  *
  * Threads: a shortlist belongs to one search. Private to index/. */
 #ifndef SHOAL_INDEX_SHORTLIST_H
 #define SHOAL_INDEX_SHORTLIST_H
 
+#include "index/tie_order.h"
+
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -21,6 +24,12 @@ struct shortlist {
     float bound; /* a row with a greater key is not among the best */
     float *keys;
     uint32_t *rows;
+    /* space_set_order sets these two before the first push. */
+    struct tie_order ties;
+    bool has_squares; /* Scores are the roots of the keys, so several keys give the same score. */
+    /* So many rows with the score of `bound` were dropped, and this is one of them. */
+    size_t cut_len;
+    uint32_t cut_row;
 };
 
 /* Rows pushed at once at most, and what vector stores may write past them. */
@@ -31,6 +40,8 @@ struct shortlist {
 
 /* `room` has SHORTLIST_BYTES(k) bytes, suits a float and outlives the list. k >= 1. */
 void shortlist_init(struct shortlist *s, size_t k, void *room);
+/* Drops all rows, and keeps the order. */
+void shortlist_clear(struct shortlist *s);
 
 /* Keys may be no numbers: those are worse than all. */
 void shortlist_push(struct shortlist *s, uint32_t row, float key);

@@ -152,7 +152,7 @@ void space_scan(const struct index_space *s, const struct index_filter *filter,
                 struct shortlist *best)
 {
     if (s->progress != NULL) {
-        shortlist_init(best, best->k, best->keys);
+        shortlist_clear(best);
         s->progress->is_complete = true;
     }
     if (filter == NULL) {
@@ -165,6 +165,23 @@ void space_scan(const struct index_space *s, const struct index_filter *filter,
     for (size_t n = 0; (n = filter_cursor_next(&cursor, ids, BLOCK_ROWS)) > 0;) {
         space_scan_listed(s, ids, n, best);
     }
+}
+
+size_t space_scan_allowed(const struct index_space *s, const struct index_filter *filter,
+                          struct row_range range, struct shortlist *best)
+{
+    if (filter == NULL) {
+        space_scan_range(s, range.begin, range.end, best);
+        return range.end - range.begin;
+    }
+    struct filter_cursor cursor;
+    filter_cursor_init_range(&cursor, filter, s->rows->rows, range.begin, range.end);
+    uint32_t ids[BLOCK_ROWS];
+    size_t total = 0;
+    for (size_t n = 0; (n = filter_cursor_next(&cursor, ids, BLOCK_ROWS)) > 0; total += n) {
+        space_scan_listed(s, ids, n, best);
+    }
+    return total;
 }
 
 void space_scan_together(const struct index_space *s, const struct index_filter *filter, size_t len,

@@ -17,6 +17,11 @@ struct index_rows {
     enum distance distance;
 };
 
+/* The rows begin..end-1. */
+struct row_range {
+    uint32_t begin, end;
+};
+
 struct sketch_rows_query;
 
 struct index_space {
@@ -35,6 +40,14 @@ struct index_space {
 static inline bool space_takes_sketches(const struct index_space *s)
 {
     return s->codes != NULL && s->codes->ops->codec == INDEX_CODEC_RABITQ4;
+}
+
+/* Makes a shortlist rank this space's rows with equal scores by `ties`. */
+static inline void space_set_order(const struct index_space *s, struct tie_order ties,
+                                   struct shortlist *list)
+{
+    list->ties = ties;
+    list->has_squares = s->rows->distance == DISTANCE_EUCLID;
 }
 
 /* keys[i] = key of row ids[i]; lower is better (kernel.h), and it may be NaN. */
@@ -63,6 +76,9 @@ void space_scan_range(const struct index_space *s, size_t begin, size_t end,
                       struct shortlist *best);
 void space_scan(const struct index_space *s, const struct index_filter *filter,
                 struct shortlist *best);
+/* Pushes the rows of a range that the filter (may be NULL) allows, and returns their number. */
+size_t space_scan_allowed(const struct index_space *s, const struct index_filter *filter,
+                          struct row_range range, struct shortlist *best);
 /* As space_scan for `len` queries, one after the other, each with its own shortlist. */
 void space_scan_together(const struct index_space *s, const struct index_filter *filter, size_t len,
                          struct shortlist *best);

@@ -197,20 +197,24 @@ static enum shoal_err merge_answers(const struct ask *a, const struct query_cont
     return repeats ? drop_others(a, ctx, picks, n_out) : SHOAL_OK;
 }
 
+/* Whether a shard has stopped before the place of this hit in the result. */
+static bool ends_before(const struct ask *a, const struct shard_answer *r, struct merge_pick pick)
+{
+    return merge_compare(a->order, &r->hits[r->len - 1],
+                         &a->fanout.calls[pick.list].result.hits[pick.place]) < 0;
+}
+
 /* Asks those shards for all k hits that have given fewer by their share, and whose last one is not
  * the last of the result. Returns whether there were any. */
 static bool ask_for_more(struct ask *a, const struct query_context *ctx,
                          const struct merge_pick *picks, size_t n)
 {
     struct fanout *f = &a->fanout;
-    const struct shard_hit *worst =
-        n < a->k ? NULL : &f->calls[picks[n - 1].list].result.hits[picks[n - 1].place];
     bool is_any = false;
     for (size_t s = 0; s < f->len; s++) {
         const struct shard_answer *r = &f->calls[s].result;
         const bool is_wanted = r->plan.has_more && r->len > 0 &&
-                               (worst == NULL ||
-                                distance_better(a->order, r->hits[r->len - 1].score, worst->score));
+                               (n < a->k || ends_before(a, r, picks[n - 1]));
         f->requests[s] = is_wanted ? &a->request : NULL;
         is_any = is_any || is_wanted;
     }
@@ -228,11 +232,8 @@ static size_t cut_picks(struct ask *a, const struct merge_pick *picks, size_t n)
     for (size_t s = 0; s < f->len; s++) {
         const struct shard_answer *r = &f->calls[s].result;
         a->is_cut = a->is_cut || r->plan.is_cut;
-        for (; n > 0 && r->plan.is_cut; n--) {
-            const float last = f->calls[picks[n - 1].list].result.hits[picks[n - 1].place].score;
-            if (r->len > 0 && !distance_better(a->order, r->hits[r->len - 1].score, last)) {
-                break;
-            }
+        while (n > 0 && r->plan.is_cut && (r->len == 0 || ends_before(a, r, picks[n - 1]))) {
+            n--;
         }
     }
     return n;

@@ -23,7 +23,7 @@ struct grouped_hit {
     const struct scalar *keys; /* the groups that it is in, each once */
     size_t keys_len;
     float behind; /* less is better; 0 where the order of their coming is the order of the hits */
-    size_t at;    /* of all that came */
+    size_t at;    /* of all that came; 0 where scores and ids give the order */
     bool wanted;  /* by one of the best groups */
 };
 
@@ -53,8 +53,11 @@ static int compare_found(const void *a, const void *b)
 {
     const struct grouped_hit *x = a;
     const struct grouped_hit *y = b;
-    return x->behind != y->behind ? (x->behind > y->behind) - (x->behind < y->behind)
-                                  : (x->at > y->at) - (x->at < y->at);
+    if (x->behind != y->behind) {
+        return (x->behind > y->behind) - (x->behind < y->behind);
+    }
+    return x->at != y->at ? (x->at > y->at) - (x->at < y->at)
+                          : point_id_compare(&x->hit.id, &y->hit.id);
 }
 
 static struct hit_group *group_of(struct group_gathering *g, const struct scalar *key)
@@ -330,7 +333,7 @@ static enum shoal_err add(struct group_gathering *g, const struct query_answer *
         const float score = ranked ? hit->score : 0;
         news[i] = (struct grouped_hit){ .hit = *hit,
                                         .behind = is_distance(g, root) ? score : -score,
-                                        .at = g->found_len + i };
+                                        .at = ranked ? 0 : g->found_len + i };
     }
     g->found = all;
     g->found_len += len;

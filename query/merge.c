@@ -13,15 +13,20 @@ struct merge {
     size_t heap_len;
 };
 
+int merge_compare(enum distance d, const struct shard_hit *a, const struct shard_hit *b)
+{
+    const int order = distance_better(d, b->score, a->score) -
+                      distance_better(d, a->score, b->score);
+    return order != 0 ? order : point_id_compare(&a->id, &b->id);
+}
+
 /* The list with the better hit sorts last, so that it is at the root. */
 static int compare_lists(const void *a, const void *b, void *arg)
 {
     const struct merge *m = arg;
     const struct shard_hit *x = &m->lists[*(const size_t *)a].hits[m->place[*(const size_t *)a]];
     const struct shard_hit *y = &m->lists[*(const size_t *)b].hits[m->place[*(const size_t *)b]];
-    const int order = distance_better(m->distance, x->score, y->score) -
-                      distance_better(m->distance, y->score, x->score);
-    return order != 0 ? order : point_id_compare(&y->id, &x->id);
+    return merge_compare(m->distance, y, x);
 }
 
 static void put_list(struct merge *m, size_t at, size_t list)

@@ -20,6 +20,9 @@ struct merge_pick {
     size_t place; /* in that list */
 };
 
+/* Below zero: hit a has the better score, or the same score and the lower id. */
+int merge_compare(enum distance d, const struct shard_hit *a, const struct shard_hit *b);
+
 /* Skips `offset` hits, then picks up to k. `cursors` has room for lists_len sizes twice over.
  * Returns how many were picked. */
 size_t merge_top(enum distance d, const struct merge_list *lists, size_t lists_len, size_t offset,

@@ -106,6 +106,11 @@ float scorer_score(const struct scorer *s, const float *similarities)
     return 0;
 }
 
+float scorer_plateau(const struct scorer *s)
+{
+    return s->kind == SCORER_CONTEXT ? 0 : INFINITY;
+}
+
 bool scorer_leads(const struct scorer *s, uint32_t i)
 {
     switch (s->kind) {

@@ -21,6 +21,8 @@ SHOAL_MUST_CHECK enum shoal_err scorer_check(const struct scorer *s, struct errb
 size_t scorer_words(const struct scorer *s, uint32_t dim);
 /* similarities[i]: to example i. Not for RANDOM. */
 float scorer_score(const struct scorer *s, const float *similarities);
+/* The best score, if all rows of a whole region have it; else INFINITY. */
+float scorer_plateau(const struct scorer *s);
 /* Whether rows near example i may be among the best. */
 bool scorer_leads(const struct scorer *s, uint32_t i);
 

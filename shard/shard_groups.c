@@ -16,13 +16,11 @@ struct group_count {
     uint64_t hash;
     uint32_t rows;
     uint32_t last_row; /* A row may name a group twice. */
-    float last_score;  /* Rows that tie with it count, since the coordinator goes by their ids. */
 };
 
 struct keying {
     struct search_groups *g;
     const struct shard_groups *q;
-    float score;
     bool is_accepted;
     enum shoal_err rc;
 };
@@ -52,6 +50,12 @@ static bool check_key(void *arg, struct json_value v)
     return *is_key;
 }
 
+/* The groups that one row opens are equally good, so they all count. */
+static bool row_has_opened(const struct search_groups *g)
+{
+    return g->counts[g->len - 1].rows == 1 && g->counts[g->len - 1].last_row == g->rows;
+}
+
 /* Returns the group's rank, or SIZE_MAX if it is not counted. */
 static size_t find_group(struct keying *k, uint64_t hash)
 {
@@ -61,10 +65,9 @@ static size_t find_group(struct keying *k, uint64_t hash)
             return c.position;
         }
     }
-    if (k->q->has_all_points && g->len >= k->q->limit && k->score != g->last_score) {
+    if (k->q->has_all_points && g->len >= k->q->limit && !row_has_opened(g)) {
         return SIZE_MAX;
     }
-    g->last_score = k->score;
     const struct group_count count = { .hash = hash };
     if (hash_map_reserve(&g->places, 1) != SHOAL_OK ||
         ARRAY_PUSH(&g->arena, g->counts, g->len, &g->cap, count) != SHOAL_OK) {
@@ -81,22 +84,20 @@ static bool count_key(void *arg, struct json_value v)
     struct scalar key;
     const size_t rank = scalar_from_json(v, &key) ? find_group(k, scalar_hash(&key)) : SIZE_MAX;
     struct group_count *c = rank == SIZE_MAX ? NULL : &k->g->counts[rank];
-    if (c != NULL && (c->rows < k->q->size || c->last_score == k->score) &&
-        c->last_row != k->g->rows) {
+    if (c != NULL && c->rows < k->q->size && c->last_row != k->g->rows) {
         k->g->held += rank < k->q->limit && c->rows < k->q->enough;
         k->is_accepted = true;
         c->last_row = k->g->rows;
-        c->last_score = k->score;
         c->rows++;
     }
     return k->rc == SHOAL_OK;
 }
 
-enum shoal_err search__groups_judge(struct search *s, struct slice payload, float score,
-                                    bool *is_accepted, struct errbuf *why)
+enum shoal_err search__groups_judge(struct search *s, struct slice payload, bool *is_accepted,
+                                    struct errbuf *why)
 {
     struct search_groups *g = &s->pass.groups;
-    struct keying k = { .g = g, .q = &s->q->groups, .score = score };
+    struct keying k = { .g = g, .q = &s->q->groups };
     SCOPED(json_free) struct json_doc *doc = NULL;
     bool has_keys = false;
     *is_accepted = false;

@@ -88,7 +88,7 @@ static bool may_be_a_hit(const struct search *s, float estimate, float error)
 bool search__rescore(struct search *s)
 {
     topk_finish(&s->candidates);
-    topk_init(&s->top, s->top.distance, s->top.hits, s->top.k);
+    topk_clear(&s->top);
     const struct scan_hit *hits = s->candidates.hits;
     const size_t wanted = s->top.k > FIRST_ROWS_MIN ? s->top.k : FIRST_ROWS_MIN;
     const size_t first = wanted < s->candidates.len ? wanted : s->candidates.len;

@@ -9,6 +9,10 @@
  * A scorer with negative examples only has its best rows far from all of them, where no index
  * leads. Then every row is compared.
  *
+ * A context gives the best score to all rows of a region, and the lowest ids may lie anywhere in
+ * it. So once one such row is found, every row counts. Once k are found, only those with lower ids
+ * are compared.
+ *
  * A random sample is the k rows with the highest random scores. Once it has k, it jumps to the next
  * row whose score would beat the last of them (Li's algorithm L for reservoirs, 1994). */
 #include "base/mem.h"
@@ -38,6 +42,8 @@ struct scoring {
     struct rand_seeded rand;
     size_t pool; /* candidates near an example */
     uint32_t *candidates;
+    float plateau; /* scorer_plateau */
+    bool has_met_plateau;
     float *sum; /* SUM over dot products: what the index is asked for; else NULL */
     uint32_t until_clock;
 };
@@ -107,7 +113,9 @@ static bool is_scored(const struct scoring *c, const void *row, uint32_t len)
 static void push_row(struct scoring *c, uint64_t code, const void *row, uint32_t len)
 {
     if (is_scored(c, row, len)) {
-        topk_push(&c->s->top, code, score_row(c, row, len));
+        const float score = score_row(c, row, len);
+        c->has_met_plateau = c->has_met_plateau || score == c->plateau;
+        topk_push(&c->s->top, code, score);
     }
 }
 
@@ -129,14 +137,33 @@ static bool allows(const struct index_filter *f, uint32_t bit)
     return f->allowed == NULL || (f->allowed[bit / 8] >> (bit % 8) & 1) != 0;
 }
 
+/* next_row in a segment. Once all hits have the best score, only a lower id can win. */
+static uint32_t next_ordinal(struct scoring *c, const struct segment *segment, uint32_t at)
+{
+    const struct topk *top = &c->s->top;
+    if (top->len == top->k && top->hits[0].score == c->plateau) {
+        const struct row_place worst = search_place(top->hits[0].row);
+        struct point_id id;
+        if (generation_id(c->s->g, &worst, &id) == SHOAL_OK) { /* The winners report damage. */
+            return segment_next_before(segment, at, &id);
+        }
+    }
+    return next_row(c, at, segment_info(segment)->rows);
+}
+
+/* Leaves out the first `scored` candidates, which ascend. */
 static enum shoal_err scan_segment(struct scoring *c, size_t i, const struct index_filter *f,
-                                   struct errbuf *why)
+                                   size_t scored, struct errbuf *why)
 {
     const struct segment *segment = c->s->g->segments[i].segment;
     const uint32_t rows = segment_info(segment)->rows;
     uint32_t len = 0;
-    for (uint32_t at = next_row(c, 0, rows); at < rows; at = next_row(c, at + 1, rows)) {
-        if (!allows(f, at)) {
+    size_t next = 0;
+    for (uint32_t at = 0; (at = next_ordinal(c, segment, at)) < rows; at++) {
+        while (next < scored && c->candidates[next] < at) {
+            next++;
+        }
+        if (!allows(f, at) || (next < scored && c->candidates[next] == at)) {
             continue;
         }
         enum shoal_err rc = look_at_clock(c, why);
@@ -181,8 +208,9 @@ static enum shoal_err add_candidates(struct scoring *c, size_t i, const struct i
     return SHOAL_OK;
 }
 
+/* Scores the rows that the index finds. They are the first *scored candidates afterwards. */
 static enum shoal_err walk_segment(struct scoring *c, size_t i, const struct index_filter *f,
-                                   struct errbuf *why)
+                                   size_t *scored, struct errbuf *why)
 {
     const struct segment *segment = c->s->g->segments[i].segment;
     const uint32_t dim = c->s->space.dim;
@@ -215,6 +243,7 @@ static enum shoal_err walk_segment(struct scoring *c, size_t i, const struct ind
         }
     }
     c->s->plan->segments++;
+    *scored = len;
     return SHOAL_OK;
 }
 
@@ -235,10 +264,12 @@ static enum shoal_err score_segment(struct scoring *c, size_t i, struct errbuf *
     }
     turn_to(c->s, c->s->g, i);
     if (c->candidates == NULL || c->s->q->params.exact || segment_needs_rebuild(segment) ||
-        !search__may_ask(c->s, i) || few_rows(c, filter.allowed_len)) {
-        return scan_segment(c, i, &filter, why);
+        !search__may_ask(c->s, i) || few_rows(c, filter.allowed_len) || c->has_met_plateau) {
+        return scan_segment(c, i, &filter, 0, why);
     }
-    return walk_segment(c, i, some ? &filter : NULL, why);
+    size_t scored = 0;
+    TRY(walk_segment(c, i, some ? &filter : NULL, &scored, why));
+    return c->has_met_plateau ? scan_segment(c, i, &filter, scored, why) : SHOAL_OK;
 }
 
 /* --- growing rows ----------------------------------------------------------------------------- */
@@ -356,6 +387,8 @@ static enum shoal_err make_room(struct scoring *c, struct errbuf *why)
     s->room = (struct index_hit *)(void *)(c->similarities + examples);
     c->candidates = pools > 0 ? (uint32_t *)(void *)(s->room + c->pool) : NULL;
     topk_init(&s->top, DISTANCE_DOT, hits, k); /* a scorer's order: higher is better */
+    s->top.ties = s->ties;
+    c->plateau = scorer_plateau(c->scorer);
     return SHOAL_OK;
 }
 
@@ -500,7 +533,11 @@ static void name_listed(const struct listed *l, size_t len, struct shard_hit *hi
                                       .version = l->versions[at],
                                       .score = s->top.hits[i].score };
     }
-    search__sort_ties(hits, len);
+}
+
+static int compare_listed(const void *ids, uint64_t a, uint64_t b)
+{
+    return point_id_compare((const struct point_id *)ids + a, (const struct point_id *)ids + b);
 }
 
 static enum shoal_err make_listed_room(struct scoring *c, struct errbuf *why)
@@ -525,6 +562,7 @@ enum shoal_err search__listed(struct search *s, struct shard_hit *hits, size_t *
     if (rc != SHOAL_OK) {
         return rc;
     }
+    s->top.ties = (struct tie_order){ .compare = compare_listed, .arg = s->q->ids };
     seed(&l.scoring);
     l.versions = mem_calloc(s->q->ids_len + 1, sizeof(*l.versions));
     if (l.versions == NULL) {

@@ -12,8 +12,8 @@
  * state.mdb has; they are looked up together. A point that was deleted since the generation was
  * pinned is left out then; one that was written anew keeps its place, with the version it has now.
  *
- * Ties are put in the order of ids when the winners are known; which of several equal rows at the
- * end of the list are winners is decided by where they lie. */
+ * Every selection on the way ranks equal scores by id (index/tie_order.h). So the best k are the
+ * first of the best k + 1, wherever the rows lie. */
 #include "shard/shard_search.h"
 
 #include "base/mem.h"
@@ -153,6 +153,15 @@ static enum shoal_err apply_filter(struct search *s, struct errbuf *why)
     return SHOAL_OK;
 }
 
+/* --- ties ------------------------------------------------------------------------------------- */
+
+static int compare_codes(const void *search, uint64_t a, uint64_t b)
+{
+    const struct row_place x = search_place(a);
+    const struct row_place y = search_place(b);
+    return generation_compare_ids(((const struct search *)search)->g, &x, &y);
+}
+
 /* --- search ----------------------------------------------------------------------------------- */
 
 /* Fills the topk with the k best rows; *len_out: those within the threshold. */
@@ -214,6 +223,7 @@ static enum shoal_err search_once(struct shard *shard, const struct shard_query 
                         .plan = plan,
                         .g = g,
                         .is_sample = is_sample };
+    s.ties = (struct tie_order){ .compare = compare_codes, .arg = &s };
     take_space(&s);
     shard__space_options(shard, q->space, &s.options);
     rc = shard__check_health(shard, why);

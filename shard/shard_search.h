@@ -38,9 +38,8 @@ struct search_groups {
     struct hash_map places;     /* in `counts`, by key */
     struct group_count *counts; /* by their best rows */
     size_t len, cap;
-    float last_score; /* of the last group. The coordinator breaks ties, so these all count. */
-    uint32_t rows;    /* that were judged */
-    uint64_t held;    /* rows of the best groups, up to enough of each */
+    uint32_t rows; /* that were judged */
+    uint64_t held; /* rows of the best groups, up to enough of each */
 };
 
 struct search_pass {
@@ -186,8 +185,7 @@ uint32_t search__widen_effort(const struct search *s, uint32_t effort, uint32_t 
 SHOAL_MUST_CHECK enum shoal_err search__groups_begin(struct search *s, struct store_txn *txn,
                                                      struct errbuf *why);
 SHOAL_MUST_CHECK enum shoal_err search__groups_judge(struct search *s, struct slice payload,
-                                                     float score, bool *is_accepted,
-                                                     struct errbuf *why);
+                                                     bool *is_accepted, struct errbuf *why);
 
 /* --- shared_scan.c ---------------------------------------------------------------------------- */
 
@@ -262,7 +260,5 @@ SHOAL_MUST_CHECK enum shoal_err search__judge(struct search *s, size_t len, size
 SHOAL_MUST_CHECK enum shoal_err search__winners(struct search *s, size_t len,
                                                 struct shard_hit *hits, size_t *n_out,
                                                 struct errbuf *why);
-/* Puts hits of equal scores in the order of their ids. */
-void search__sort_ties(struct shard_hit *hits, size_t len);
 
 #endif

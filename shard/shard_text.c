@@ -179,6 +179,16 @@ static enum shoal_err listed_rows(struct texts *t, struct rows *out, struct errb
     return rows_union_finish(&all, out) == SHOAL_OK ? SHOAL_OK : no_memory(why);
 }
 
+/* A row that is nowhere comes first, and place_best reports it. */
+static int compare_rows(const void *generation, uint64_t a, uint64_t b)
+{
+    struct row_place x;
+    struct row_place y;
+    const bool has_x = generation_find(generation, a, &x);
+    const bool has_y = generation_find(generation, b, &y);
+    return has_x && has_y ? generation_compare_ids(generation, &x, &y) : has_x - has_y;
+}
+
 static enum shoal_err rank(struct texts *t, struct errbuf *why)
 {
     struct search *s = t->s;
@@ -203,6 +213,7 @@ static enum shoal_err rank(struct texts *t, struct errbuf *why)
         return no_memory(why);
     }
     topk_init(&s->top, DISTANCE_DOT, s->scratch, s->k);
+    s->top.ties = (struct tie_order){ .compare = compare_rows, .arg = t->view.g };
     const struct word_index x = { t->view.state, t->view.txn, t->view.g,
                                   &(struct fields){ &t->field, 1 } };
     struct shard_work work;

@@ -6,18 +6,6 @@
 
 #include <assert.h>
 #include <inttypes.h>
-#include <stdlib.h>
-
-static struct row_place place_of(uint64_t code)
-{
-    const uint32_t low = (uint32_t)code;
-    if (code >> 32 == SEARCH_GROWING) {
-        return (struct row_place){ .segment = SIZE_MAX,
-                                   .chunk = low / CHUNK_ROWS,
-                                   .at = low % CHUNK_ROWS };
-    }
-    return (struct row_place){ .segment = (size_t)(code >> 32), .at = low };
-}
 
 size_t search__finish(struct search *s)
 {
@@ -28,25 +16,6 @@ size_t search__finish(struct search *s)
         n--;
     }
     return n;
-}
-
-static int compare_ids(const void *a, const void *b)
-{
-    const struct shard_hit *x = a;
-    const struct shard_hit *y = b;
-    return point_id_compare(&x->id, &y->id);
-}
-
-void search__sort_ties(struct shard_hit *hits, size_t len)
-{
-    for (size_t begin = 0, end = 0; begin < len; begin = end) {
-        while (end < len && hits[end].score == hits[begin].score) {
-            end++;
-        }
-        if (end - begin > 1) {
-            qsort(hits + begin, end - begin, sizeof(*hits), compare_ids);
-        }
-    }
 }
 
 /* A point that was deleted since its row was found is left out. One that nobody can have deleted is
@@ -69,7 +38,7 @@ static enum shoal_err name_rows(const struct search *s, size_t first, size_t len
                                 struct state_batch *b, struct errbuf *why)
 {
     for (b->len = 0; first + b->len < len && b->len < STATE_BATCH_MAX; b->len++) {
-        const struct row_place place = place_of(s->top.hits[first + b->len].row);
+        const struct row_place place = search_place(s->top.hits[first + b->len].row);
         b->seen[b->len].payload = slice_make(NULL, 0);
         const enum shoal_err rc = generation_id(s->g, &place, &b->seen[b->len].id);
         if (rc != SHOAL_OK) {
@@ -122,13 +91,13 @@ static void read_winners_ahead(const struct search *s, size_t len)
 {
     bool on_disk = false;
     for (size_t i = 0; i < len && !on_disk; i++) {
-        const size_t segment = place_of(s->top.hits[i].row).segment;
+        const size_t segment = search_place(s->top.hits[i].row).segment;
         on_disk = segment != SIZE_MAX &&
                   segment_is_on_disk(s->g->segments[segment].segment, s->q->space);
     }
     on_disk = on_disk && page_faults_are_recent(len);
     for (size_t i = 0; i < len && on_disk; i++) {
-        const struct row_place place = place_of(s->top.hits[i].row);
+        const struct row_place place = search_place(s->top.hits[i].row);
         if (place.segment != SIZE_MAX) {
             segment_read_id_ahead(s->g->segments[place.segment].segment, place.at);
         }
@@ -141,7 +110,7 @@ static size_t drop_rejected(struct search *s, size_t len)
 {
     size_t kept = 0;
     for (size_t i = 0; i < len; i++) {
-        const struct row_place place = place_of(s->top.hits[i].row);
+        const struct row_place place = search_place(s->top.hits[i].row);
         s->top.hits[kept] = s->top.hits[i];
         kept += !row_set_has(&s->pass.rejected, &place);
     }
@@ -155,21 +124,14 @@ static enum shoal_err judge_row(struct search *s, const struct filter_bound *fil
     *is_accepted = true;
     if (search_is_lazy(s)) {
         struct vectors vectors;
-        const struct row_place place = place_of(hit->row);
+        const struct row_place place = search_place(hit->row);
         generation_vectors(s->g, &place, &vectors);
         const struct filter_point point = { seen->id, &s->g->schema, vectors_spaces(&vectors) };
         TRY(shard__matches(filter, &point, seen->payload, is_accepted, why));
     }
     return *is_accepted && search_has_groups(s)
-               ? search__groups_judge(s, seen->payload, hit->score, is_accepted, why)
+               ? search__groups_judge(s, seen->payload, is_accepted, why)
                : SHOAL_OK;
-}
-
-/* Groups do not stop between rows that tie. */
-static bool wants_row(const struct search *s, size_t i, size_t accepted)
-{
-    return !search__has_enough(s, accepted) ||
-           (accepted < s->wanted && s->top.hits[i].score == s->top.hits[accepted - 1].score);
 }
 
 enum shoal_err search__judge(struct search *s, size_t len, size_t *accepted, struct errbuf *why)
@@ -187,12 +149,12 @@ enum shoal_err search__judge(struct search *s, size_t len, size_t *accepted, str
     TRY(search_is_lazy(s) ? filter_bind(s->q->filter, state, txn, &arena, &filter, why) : SHOAL_OK);
     TRY(search_has_groups(s) ? search__groups_begin(s, txn, why) : SHOAL_OK);
     struct state_batch batch;
-    for (size_t i = 0; i < len && wants_row(s, i, *accepted); i++) {
+    for (size_t i = 0; i < len && !search__has_enough(s, *accepted); i++) {
         if (i % STATE_BATCH_MAX == 0) {
             TRY(name_rows(s, i, len, &batch, why));
             TRY(reads_payloads ? state_batch_payloads(state, txn, &batch, why) : SHOAL_OK);
         }
-        const struct row_place place = place_of(s->top.hits[i].row);
+        const struct row_place place = search_place(s->top.hits[i].row);
         bool is_accepted = false;
         TRY(judge_row(s, &filter, &s->top.hits[i], &batch.seen[i % STATE_BATCH_MAX], &is_accepted,
                       why));
@@ -213,7 +175,6 @@ enum shoal_err search__winners(struct search *s, size_t len, struct shard_hit *h
     assert(len <= s->top.len);
     read_winners_ahead(s, len);
     TRY(len > 0 ? take_points(s, len, hits, n_out, why) : SHOAL_OK);
-    search__sort_ties(hits, *n_out);
     s->lost += len - *n_out;
     return SHOAL_OK;
 }

@@ -13,8 +13,8 @@
  * items to keep it sorted costs more than two heaps. */
 #define SORTED_EF_MAX 1024
 
-/* Copies of one node that are compared, or k if that is more. In a greater crowd, all of whose rows
- * are as good as equal, some may be passed over. */
+/* So many copies of a node are compared in any case, since some differ by rounding. The others are
+ * compared only if the node is still among the best. */
 #define COPIES_FED 1024
 
 /* A walk that leaves no row out. */
@@ -192,19 +192,17 @@ static bool allows(const struct hnsw *h, const struct index_filter *filter, uint
     return filter_allows(filter, h->graph.rows, row);
 }
 
-/* Feeds the copies of a node, which lie where it lies or nearly so. */
-static void feed_copies(const struct hnsw *h, const struct index_space *space, uint32_t node,
+/* Feeds the copies of a node, which lie where it lies or nearly so. Any of them may win a tie. */
+static void feed_copies(const struct hnsw *h, const struct index_space *space, struct near node,
                         const struct index_filter *filter, struct shortlist *best)
 {
     uint32_t begin = 0;
     uint32_t end = 0;
-    hnsw_graph_copies(&h->graph, node, &begin, &end);
-    size_t fed_max = best->k > COPIES_FED ? best->k : COPIES_FED;
-    size_t fed = 0;
-    while (begin < end && fed < fed_max) {
+    hnsw_graph_copies(&h->graph, near_row(node), &begin, &end);
+    for (size_t fed = 0; begin < end && (fed < COPIES_FED || node.key <= best->bound);) {
         uint32_t rows[HNSW_LIST_MAX];
         size_t n = 0;
-        for (; begin < end && n < HNSW_LIST_MAX && fed + n < fed_max; begin++) {
+        for (; begin < end && n < HNSW_LIST_MAX; begin++) {
             rows[n] = begin;
             n += allows(h, filter, begin);
         }
@@ -213,17 +211,19 @@ static void feed_copies(const struct hnsw *h, const struct index_space *space, u
     }
 }
 
-/* Feeds the nodes, and the copies of the k nearest among them. `items` lie nearest first. */
+/* Feeds the nodes, and the copies of the k nearest among them and of those that are as near.
+ * `items` lie nearest first. */
 static void feed(const struct hnsw *h, const struct index_space *space, const struct near *items,
                  size_t len, const struct index_filter *filter, struct shortlist *best)
 {
+    const float last = best->k < len ? items[best->k - 1].key : INFINITY;
     for (size_t i = 0; i < len; i++) {
         uint32_t node = near_row(items[i]);
         if (allows(h, filter, node)) {
             shortlist_push(best, node, items[i].key);
         }
-        if (i < best->k && hnsw_graph_has_copies(&h->graph, node)) {
-            feed_copies(h, space, node, filter, best);
+        if (items[i].key <= last && hnsw_graph_has_copies(&h->graph, node)) {
+            feed_copies(h, space, items[i], filter, best);
         }
     }
 }
@@ -450,14 +450,14 @@ enum shoal_err hnsw_walk_on(const struct hnsw *h, const struct index_space *spac
         if (left == 0) {
             break;
         }
-        const uint32_t node =
-            near_heap_pop(NEAR_MIN, w->candidates.items, w->so_far.candidates--).row;
+        const struct near node = near_heap_pop(NEAR_MIN, w->candidates.items,
+                                               w->so_far.candidates--);
         w->so_far.expanded++;
         prefetch_list(h, w->candidates.items[0].row);
-        if (hnsw_graph_has_copies(&h->graph, node)) {
+        if (hnsw_graph_has_copies(&h->graph, node.row)) {
             feed_copies(h, space, node, filter, best);
         }
-        const size_t n = add_unseen(h, w, node, 0);
+        const size_t n = add_unseen(h, w, node.row, 0);
         space_gather(space, w->rows, n, w->keys);
         TRY(add_candidates(h, w, n, filter, best, why));
     }

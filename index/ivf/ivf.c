@@ -1,6 +1,7 @@
 #include "index/ivf/ivf.h"
 
 #include "base/mem.h"
+#include "base/order.h"
 #include "index/kernel/row_prefetch.h"
 
 #include <inttypes.h>
@@ -275,6 +276,16 @@ static uint64_t ivf_private_bytes(const void *state)
     return sizeof(*o) + spare_blocks_bytes(&o->rooms);
 }
 
+static struct row_range ivf_home_of(const void *state, uint32_t row)
+{
+    const struct ivf *ivf = state;
+    uint32_t number = 0;
+    uint32_t last = (uint32_t)ivf->lists - 1;
+    LOWER_BOUND(number, last, ivf->begins[number + 1] <= row);
+    const struct ivf_list list = ivf_list_of(ivf->begins, ivf->rows, number);
+    return (struct row_range){ .begin = list.begin, .end = list.end };
+}
+
 const struct index_ops index__ivf = {
     .name = "ivf_flat",
     .kind = INDEX_IVF_FLAT,
@@ -283,6 +294,7 @@ const struct index_ops index__ivf = {
     .open = ivf_open,
     .close = ivf_close,
     .search = ivf__search,
+    .home_of = ivf_home_of,
     .end = ivf__end_search,
     .validate = ivf_validate,
     .private_bytes = ivf_private_bytes,

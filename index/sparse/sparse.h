@@ -194,6 +194,7 @@ struct sparse_query {
     struct sparse_vector vector;       /* the weights; with idf, scaled by sparse_idf already */
     size_t k;                          /* 1..SEARCH_K_MAX */
     const struct index_filter *filter; /* NULL: all rows */
+    struct tie_order ties;
     bool has_threshold;
     float threshold; /* finite; only scores above it count */
     bool exact;      /* scan every allowed row */
@@ -203,9 +204,9 @@ struct sparse_query {
     const atomic_bool *cancel; /* may be NULL */
 };
 
-/* Writes up to k hits, best first, equal scores by row; *n_out says how many. `hits` has room for
- * k. With a filter every hit is an allowed row; when it allows few rows, these are compared one by
- * one. The index keeps scratch memory for the next search: 200 KB, and up to 256 bytes for each
+/* Writes up to k hits, best first, equal scores by q->ties; *n_out says how many. `hits` has room
+ * for k. With a filter every hit is an allowed row; when it allows few rows, these are compared one
+ * by one. The index keeps scratch memory for the next search: 200 KB, and up to 256 bytes for each
  * entry of the query, 24 for each hit and 16 for each window (1 KB for a million rows).
  * SHOAL_EINVAL, SHOAL_EVALIDATION (the vector), SHOAL_ENOMEM, SHOAL_ETIMEOUT, SHOAL_ECANCELED. */
 SHOAL_MUST_CHECK enum shoal_err sparse_search(const struct sparse_index *ix,

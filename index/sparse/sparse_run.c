@@ -70,6 +70,7 @@ void sparse_run_init(struct sparse_run *run, const struct sparse_rows *rows,
     };
     sparse_scorer_init(&run->scorer, &q->vector, room);
     topk_init(&run->top, DISTANCE_DOT, (void *)(room + p.hits), k);
+    run->top.ties = q->ties;
 }
 
 enum shoal_err sparse_run_spend(struct sparse_run *run, size_t entries, struct errbuf *why)
@@ -94,7 +95,7 @@ void sparse_run_compare(struct sparse_run *run, uint32_t row)
     struct sparse_vector vector = sparse_rows_get(run->rows, row);
     float score = 0;
     run->spent += vector.len + ROW_COST;
-    if (sparse_scorer_score(&run->scorer, &vector, &score) && sparse_run_wants(run, score, row)) {
+    if (sparse_scorer_score(&run->scorer, &vector, &score) && sparse_run_wants(run, score)) {
         topk_push(&run->top, row, score);
     }
 }

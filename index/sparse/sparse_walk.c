@@ -9,8 +9,8 @@
  * the bounds of the lists left out stay below the bar, the score of the k-th best so far.
  *
  * The bound of a window needs no slack at all. It is summed in double in the order in which a score
- * is; each addend is no less than the score's, and rounding keeps order. So of rows that are all
- * alike, a search for k looks at k and no more.
+ * is; each addend is no less than the score's, and rounding keeps order. A window whose bound
+ * just reaches the bar is searched, since any of its rows may win a tie.
  *
  * Where there is no bar yet, all lists are added, and rows that lie more than a step of each code
  * below the k-th greatest sum are left out. Where there is none such, or the bar is so low that a
@@ -524,12 +524,8 @@ enum shoal_err sparse_walk(const struct sparse_lists *l, struct sparse_scratch *
     prepare(&w);
     while (w.windows_len > 0) {
         struct near best = near_heap_pop(NEAR_MIN, run->windows, w.windows_len--);
-        float bar = 0;
-        if (sparse_run_bar(run, &bar) && -best.key < bar) {
+        if (!sparse_run_wants(run, -best.key)) {
             break;
-        }
-        if (!sparse_run_wants(run, -best.key, (uint64_t)best.row << l->window_bits)) {
-            continue;
         }
         enum shoal_err rc = search_window(&w, best.row, why);
         if (rc != SHOAL_OK) {

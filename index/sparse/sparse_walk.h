@@ -66,17 +66,13 @@ bool sparse_run_room(const struct sparse_query *q, size_t k, size_t windows, siz
 void sparse_run_init(struct sparse_run *run, const struct sparse_rows *rows,
                      const struct sparse_query *q, size_t k, size_t windows, char *room);
 
-/* True when a row with this score would change the answer. */
-static inline bool sparse_run_wants(const struct sparse_run *run, float score, uint64_t row)
+/* True when a row with this score may change the answer. */
+static inline bool sparse_run_wants(const struct sparse_run *run, float score)
 {
     if (run->q->has_threshold && score <= run->q->threshold) {
         return false;
     }
-    if (run->top.len < run->top.k) {
-        return true;
-    }
-    const struct scan_hit *worst = &run->top.hits[0];
-    return score > worst->score || (score == worst->score && row < worst->row);
+    return run->top.len < run->top.k || score >= run->top.hits[0].score;
 }
 
 /* A score below it cannot change the answer; false when there is no such bar yet. */

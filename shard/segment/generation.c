@@ -202,6 +202,16 @@ enum shoal_err generation_id(const struct generation *g, const struct row_place 
     return segment_id(g->segments[place->segment].segment, place->at, out);
 }
 
+int generation_compare_ids(const struct generation *g, const struct row_place *a,
+                           const struct row_place *b)
+{
+    struct point_id x;
+    struct point_id y;
+    const bool has_x = generation_id(g, a, &x) == SHOAL_OK;
+    const bool has_y = generation_id(g, b, &y) == SHOAL_OK;
+    return has_x && has_y ? point_id_compare(&x, &y) : has_x - has_y;
+}
+
 bool generation_chunk_counts(const struct generation *g, size_t chunk, uint32_t space)
 {
     const struct chunk *c = g->chunks[chunk].chunk;

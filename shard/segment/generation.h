@@ -129,6 +129,10 @@ SHOAL_MUST_CHECK enum shoal_err generation_take_vectors(const struct generation 
                                                         struct arena *arena, struct vectors *out);
 enum shoal_err generation_id(const struct generation *g, const struct row_place *place,
                              struct point_id *out);
+/* point_id_compare for the rows at two places. A damaged id comes first, so that a search keeps its
+ * row and reports it. */
+int generation_compare_ids(const struct generation *g, const struct row_place *a,
+                           const struct row_place *b);
 /* For assertions: whether segments are in order and all counts are those of the living rows. */
 bool generation_is_valid(const struct generation *g);
 /* Estimated bytes of the living rows' vectors. Counts a vector in every dense space for each

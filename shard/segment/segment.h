@@ -246,8 +246,12 @@ bool segment_has_gaps(const struct segment *s);
 /* A map from row numbers to ordinals, made at the first call. NULL when out of memory. */
 const struct row_map *segment_row_map(struct segment *s);
 
+/* The first row from `ordinal` on whose id sorts before `id`, or the number of rows. */
+uint32_t segment_next_before(const struct segment *s, uint32_t ordinal, const struct point_id *id);
+
 /* index_search over the vectors of a space. Filter and hits go by ordinal. A query by another
- * distance than the index's is answered by a scan. No hits when there is no such space. */
+ * distance than the index's is answered by a scan. No hits when there is no such space. Here and in
+ * the searches below, equal scores rank by the rows' ids, whatever the query's `ties` say. */
 SHOAL_MUST_CHECK enum shoal_err segment_search(const struct segment *s, uint32_t space,
                                                const struct index_query *q, struct index_hit *hits,
                                                size_t *n_out, struct errbuf *why);
@@ -256,7 +260,7 @@ SHOAL_MUST_CHECK enum shoal_err segment_search(const struct segment *s, uint32_t
 bool segment_find_tenant(const struct segment *s, uint32_t space, enum distance distance,
                          struct slice value, uint32_t *out);
 /* segment_search with the graph of a tenant. A filter may allow only the tenant's rows. Ignores
- * `exact` and ignore_codes. */
+ * ignore_codes. */
 SHOAL_MUST_CHECK enum shoal_err segment_search_tenant(const struct segment *s, uint32_t space,
                                                       uint32_t tenant, const struct index_query *q,
                                                       struct index_hit *hits, size_t *n_out,

@@ -151,6 +151,15 @@ struct index_filter segment__filter_in(const struct segment *s, uint32_t i,
 enum shoal_err segment__name_hits(const struct segment *s, uint32_t i, struct index_hit *hits,
                                   size_t n, struct errbuf *why);
 
+/* The rows of a search, as segment__tie_order needs to know them. */
+struct segment_ties {
+    const struct segment *segment;
+    const uint32_t *ordinals; /* of the rows; NULL: the rows are ordinals */
+};
+
+/* Orders rows by their ids. `ties` outlives the order. */
+struct tie_order segment__tie_order(const struct segment_ties *ties);
+
 /* The vectors of a dense or multivector space; `i` is its place in the manifest. */
 static inline struct packed segment__vectors(const struct segment *s, uint32_t i)
 {

@@ -220,6 +220,9 @@ static enum shoal_err find_rows(struct multi_search *m, const struct index_filte
 {
     struct index_query q = *m->q;
     size_t n = 0;
+    const uint32_t *ordinals = segment__places(m->s, m->i, SPACE_ORDINALS);
+    const struct segment_ties ties = { m->s, ordinals };
+    q.ties = segment__tie_order(&ties);
     q.vector = m->vectors + (size_t)asked * m->dim;
     q.k = k;
     q.filter = filter;
@@ -229,7 +232,6 @@ static enum shoal_err find_rows(struct multi_search *m, const struct index_filte
     if (rc != SHOAL_OK) {
         return rc;
     }
-    const uint32_t *ordinals = segment__places(m->s, m->i, SPACE_ORDINALS);
     m->floors[asked] = n == 0 ? 0 : max_sim_part(m->distance, hits[n - 1].score);
     for (size_t j = 0; j < n; j++) {
         if (ordinals[hits[j].row] >= m->s->m.rows) {
@@ -288,6 +290,7 @@ static enum shoal_err compare_found(struct multi_search *m, struct errbuf *why)
         floors += m->floors[j];
     }
     topk_init(&rows, DISTANCE_MANHATTAN, room, whole); /* the sum is better when lower */
+    rows.ties = m->top.ties;
     qsort(m->finds, m->finds_len, sizeof(*m->finds), compare_finds);
     for (size_t begin = 0, end = 0; begin < m->finds_len; begin = end) {
         const uint32_t ordinal = m->finds[begin].ordinal;
@@ -368,7 +371,9 @@ enum shoal_err segment_search_multi(const struct segment *s, uint32_t space, con
     if (room == NULL) {
         return err_set(why, SHOAL_ENOMEM, "out of memory for %zu hits", q->k);
     }
+    const struct segment_ties ties = { s, NULL };
     topk_init(&m.top, m.distance, room, q->k);
+    m.top.ties = segment__tie_order(&ties);
     enum shoal_err rc = SHOAL_OK;
     if (q->exact || q->ignore_codes || otherwise || s->spaces[m.i].index == NULL ||
         has_few_rows(&m)) {

@@ -164,6 +164,8 @@ enum shoal_err segment_search(const struct segment *s, uint32_t space, const str
     if (!segment__find_space(s, space, &i)) {
         return SHOAL_OK;
     }
+    const struct segment_ties ties = { s, segment__places(s, i, SPACE_ORDINALS) };
+    inner.ties = segment__tie_order(&ties);
     if (q->has_left_out) {
         inner.has_left_out = segment__position_of(s, i, q->left_out, &inner.left_out);
     }

@@ -95,6 +95,8 @@ enum shoal_err segment_search_sparse(const struct segment *s, uint32_t space,
     if (!segment__find_space(s, space, &i)) {
         return SHOAL_OK;
     }
+    const struct segment_ties ties = { s, segment__places(s, i, SPACE_ORDINALS) };
+    inner.ties = segment__tie_order(&ties);
     if (q->filter != NULL) {
         filter = segment__filter_in(s, i, q->filter);
         inner.filter = &filter;

@@ -5,6 +5,7 @@
 #include "base/mem.h"
 #include "base/order.h"
 #include "base/scope.h"
+#include "index/plateau.h"
 #include "index/scan.h"
 #include "index/spill.h"
 #include "shard/segment/segment_file.h"
@@ -365,24 +366,91 @@ static struct index_filter filter_in(const struct segment *s, uint32_t i,
     return f;
 }
 
-/* Compares what the codes found with the vectors; hits are positions in the end. */
-static enum shoal_err compare_again(const struct segment *s, uint32_t i,
-                                    const struct index_query *q, const struct tenant_graph *g,
-                                    const struct index_hit *found, size_t len, struct topk *top,
-                                    struct errbuf *why)
+/* One search in the graph of a tenant. Its hits are positions. */
+struct tenant_search {
+    const struct segment *segment;
+    uint32_t space; /* its place in the manifest */
+    const struct tenant_graph *graph;
+};
+
+/* Compares the allowed ones of `len` rows of the graph by their vectors: those that its codes have
+ * found, or the first ones if `found` is NULL. */
+static enum shoal_err compare_vectors(const struct tenant_search *t, const struct index_query *q,
+                                      const struct index_hit *found, size_t len, struct topk *top,
+                                      struct errbuf *why)
 {
+    const struct segment *s = t->segment;
     uint32_t positions[LISTED_ROWS];
     size_t n = 0;
     for (size_t j = 0; j < len; j++) {
-        const uint32_t ordinal = g->ordinals[found[j].row];
-        if (ordinal >= s->m.rows || !segment__position_of(s, i, ordinal, &positions[n])) {
-            return segment__unfit_space(s, why, i, SPACE_TENANTS, "a row is out of range");
+        const uint32_t ordinal = t->graph->ordinals[found != NULL ? found[j].row : j];
+        if (ordinal >= s->m.rows || !segment__position_of(s, t->space, ordinal, &positions[n])) {
+            return segment__unfit_space(s, why, t->space, SPACE_TENANTS, "a row is out of range");
         }
-        if (++n == LISTED_ROWS || j + 1 == len) {
-            scan_listed(top, q->vector, segment__vectors(s, i), positions, n, 0);
+        n += q->filter == NULL || (q->filter->allowed[ordinal / 8] >> (ordinal % 8) & 1) != 0;
+        if (n == LISTED_ROWS || j + 1 == len) {
+            scan_listed(top, q->vector, segment__vectors(s, t->space), positions, n, 0);
             n = 0;
         }
     }
+    return SHOAL_OK;
+}
+
+static enum shoal_err search_graph(const void *search, const struct index_query *q,
+                                   struct topk *top, struct errbuf *why)
+{
+    const struct tenant_search *t = search;
+    const struct tenant_graph *g = t->graph;
+    if (q->exact) {
+        return compare_vectors(t, q, NULL, g->rows, top, why);
+    }
+    const struct segment_ties ties = { t->segment, g->ordinals };
+    struct index_filter filter;
+    struct index_query inner = *q;
+    inner.ties = segment__tie_order(&ties);
+    inner.k = index_pool_len(g->index, q);
+    inner.k = inner.k < SEARCH_K_MAX ? inner.k : SEARCH_K_MAX;
+    inner.no_rescore = true;
+    inner.ignore_codes = false;
+    if (q->filter != NULL) {
+        filter = filter_in(t->segment, t->space, g, q->filter);
+        inner.filter = &filter;
+    }
+    SCOPED(mem_free) struct index_hit *pool = mem_array(inner.k, sizeof(*pool));
+    if (pool == NULL) {
+        return err_set(why, SHOAL_ENOMEM, "out of memory for %zu hits", inner.k);
+    }
+    size_t n = 0;
+    TRY(index_search(g->index, &inner, pool, &n, why));
+    return compare_vectors(t, q, pool, n, top, why);
+}
+
+static enum shoal_err search_tenant(const struct tenant_search *t, const struct index_query *q,
+                                    struct index_hit *hits, size_t *n_out, struct errbuf *why)
+{
+    const struct segment *s = t->segment;
+    SCOPED(mem_free) struct scan_hit *room = mem_array(q->k, sizeof(*room));
+    if (room == NULL) {
+        return err_set(why, SHOAL_ENOMEM, "out of memory for %zu hits", q->k);
+    }
+    const struct segment_ties ties = { s, segment__places(s, t->space, SPACE_ORDINALS) };
+    const struct plateau_search search = { .run = search_graph,
+                                           .arg = t,
+                                           .vectors = segment__vectors(s, t->space),
+                                           .rows = t->graph->rows,
+                                           .pool = index_pool_len(t->graph->index, q) };
+    struct topk top;
+    topk_init(&top, s->m.spaces[t->space].index.distance, room, q->k);
+    top.ties = segment__tie_order(&ties);
+    TRY(search_graph(t, q, &top, why));
+    TRY(plateau_complete(&search, q, &top, why));
+    topk_finish(&top);
+    for (size_t j = 0; j < top.len; j++) {
+        hits[j] = (struct index_hit){ .row = (uint32_t)top.hits[j].row,
+                                      .score = top.hits[j].score };
+    }
+    TRY(segment__name_hits(s, t->space, hits, top.len, why));
+    *n_out = top.len;
     return SHOAL_OK;
 }
 
@@ -391,45 +459,11 @@ enum shoal_err segment_search_tenant(const struct segment *s, uint32_t space, ui
                                      size_t *n_out, struct errbuf *why)
 {
     uint32_t i = 0;
-    struct topk top;
-    struct index_filter filter;
-    struct index_query inner = *q;
     *n_out = 0;
     const bool found = segment__find_space(s, space, &i);
     assert(found && tenant < s->spaces[i].tenants->len);
     (void)found;
-    const struct tenant_graph *g = &s->spaces[i].tenants->items[tenant];
-    inner.k = index_pool_len(g->index, q);
-    inner.k = inner.k < SEARCH_K_MAX ? inner.k : SEARCH_K_MAX;
-    inner.no_rescore = true;
-    inner.ignore_codes = false;
-    if (q->filter != NULL) {
-        filter = filter_in(s, i, g, q->filter);
-        inner.filter = &filter;
-    }
-    struct scan_hit *room = mem_alloc(q->k * sizeof(*room) + inner.k * sizeof(*hits));
-    if (room == NULL) {
-        return err_set(why, SHOAL_ENOMEM, "out of memory for %zu hits", inner.k);
-    }
-    struct index_hit *pool = (struct index_hit *)(void *)(room + q->k);
-    size_t n = 0;
-    topk_init(&top, s->m.spaces[i].index.distance, room, q->k);
-    enum shoal_err rc = index_search(g->index, &inner, pool, &n, why);
-    if (rc != SHOAL_OK) {
-        goto done;
-    }
-    rc = compare_again(s, i, q, g, pool, n, &top, why);
-    if (rc != SHOAL_OK) {
-        goto done;
-    }
-    topk_finish(&top);
-    for (size_t j = 0; j < top.len; j++) {
-        hits[j] = (struct index_hit){ .row = (uint32_t)top.hits[j].row,
-                                      .score = top.hits[j].score };
-    }
-    rc = segment__name_hits(s, i, hits, top.len, why);
-    *n_out = rc == SHOAL_OK ? top.len : 0;
-done:
-    mem_free(room);
+    const struct tenant_search t = { s, i, &s->spaces[i].tenants->items[tenant] };
+    const enum shoal_err rc = search_tenant(&t, q, hits, n_out, why);
     return rc == SHOAL_OK ? rc : err_prefix(why, rc, "segment %" PRIu64, s->m.id);
 }

@@ -88,6 +88,46 @@ static void test_it_keeps_the_best_in_a_total_order(void **state)
     }
 }
 
+static int compare_scattered(const void *unused, uint64_t a, uint64_t b)
+{
+    (void)unused;
+    return (int)(a * 7919 % LEN_MAX) - (int)(b * 7919 % LEN_MAX);
+}
+
+/* Neighbouring keys have the same root. */
+static void test_equal_scores_rank_by_the_tie_order(void **state)
+{
+    (void)state;
+    const struct tie_order ties = { .compare = compare_scattered };
+    struct rand_seeded rand;
+    rand_seeded_init(&rand, test_seed());
+    for (unsigned round = 0; round < 200; round++) {
+        const size_t k = 1 + (size_t)rand_below(&rand.source, K_MAX);
+        const uint64_t different = 1 + rand_below(&rand.source, round % 2 == 0 ? 8 : LEN_MAX);
+        _Alignas(64) char room[SHORTLIST_BYTES(K_MAX)];
+        struct scan_hit hits[K_MAX];
+        float keys[LEN_MAX];
+        struct shortlist s;
+        struct topk top;
+        shortlist_init(&s, k, room);
+        topk_init(&top, DISTANCE_EUCLID, hits, k);
+        s.ties = top.ties = ties;
+        s.has_squares = true;
+        for (size_t i = 0; i < LEN_MAX; i++) {
+            keys[i] = 1 + (float)rand_below(&rand.source, different) * 0x1p-23f;
+            topk_push(&top, i, sqrtf(keys[i]));
+        }
+        push_all(&s, round, keys, LEN_MAX);
+        shortlist_trim(&s);
+        check_same(&s, &top);
+        topk_finish(&top);
+        for (size_t i = 1; i < k; i++) {
+            assert_true(hits[i - 1].score < hits[i].score ||
+                        compare_scattered(NULL, hits[i - 1].row, hits[i].row) < 0);
+        }
+    }
+}
+
 static void test_the_front_is_the_best_part(void **state)
 {
     (void)state;
@@ -119,6 +159,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_it_keeps_the_best_in_a_total_order),
+        cmocka_unit_test(test_equal_scores_rank_by_the_tie_order),
         cmocka_unit_test(test_the_front_is_the_best_part),
     };
     return cmocka_run_group_tests_name("shortlist", tests, NULL, NULL);

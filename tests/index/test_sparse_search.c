@@ -426,6 +426,15 @@ static void test_windows_that_cannot_matter_are_not_read(void **state)
     (void)state;
     struct test_sparse t;
     test_sparse_init(&t, SHAPE_EQUAL, 8 * (1u << SPARSE_WINDOW_BITS), test_seed());
+    /* Only rows of the first window can be hits or tie with one. */
+    for (uint64_t i = t.begins[1u << SPARSE_WINDOW_BITS]; i < t.begins[t.rows_len]; i++) {
+        t.values[i] *= 0.99f;
+    }
+    sparse_index_close(t.index);
+    mem_free(t.rows_bytes);
+    mem_free(t.lists_bytes);
+    test_sparse_write(&t);
+    test_sparse_open(&t);
     const uint32_t indices[] = { 0, 7, 14 };
     const float values[] = { 0.3f, 0.1f, 0.7f };
     struct index_hit hits[10];
