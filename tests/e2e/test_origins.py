@@ -1,4 +1,4 @@
-"""A loopback port without a key is closed to the web pages of others. Which names are foreign is
+"""A port without a key is closed to the web pages of others. Which names are foreign is
 in tests/server/front/test_http_origin.c."""
 
 import subprocess
@@ -46,6 +46,15 @@ def test_the_operator_lets_a_page_in(tmp_path, given):
     with Shoald(tmp_path / "data", args=given) as server:
         assert ask(server, "OPTIONS", {**PAGE, **REBOUND, **PREFLIGHT}) == (204, True)
         assert ask(server, "GET", {**PAGE, **REBOUND, "api-key": "k"}) == (200, True)
+
+
+def test_a_port_on_all_addresses_refuses_pages_too(tmp_path):
+    """The image listens so."""
+    with Shoald(tmp_path / "data", http="0.0.0.0:0") as server:
+        server.http = server.http.replace("0.0.0.0", "127.0.0.1")
+        assert ask(server, "GET", PAGE) == (403, False)
+        assert ask(server, "GET", {**REBOUND, "User-Agent": "Mozilla/5.0"}) == (403, False)
+        assert ask(server, "GET", {"Host": "shoal.default.svc:6333"}) == (200, True)
 
 
 def test_a_url_is_no_host(tmp_path):

@@ -146,7 +146,8 @@ void http_origin_init(struct http_origin_guard *g, const char *given, const char
 {
     char host[HTTP_HOST_MAX];
     read_host(slice_from_str(bound), host);
-    *g = (struct http_origin_guard){ .is_on = is_loopback(host) && !allows_all(allowed),
+    *g = (struct http_origin_guard){ .is_on = !allows_all(allowed),
+                                     .is_loopback = is_loopback(host),
                                      .allowed = allowed };
     read_host(slice_from_str(given), g->listening);
     if (gethostname(host, sizeof(host)) == 0) {
@@ -187,6 +188,34 @@ static enum shoal_err refuse(const char *field, const char *host, struct errbuf 
                    field, host);
 }
 
+/* Returns whether the owner of a web page could make this host resolve to the server. */
+static bool is_public_name(const char *host)
+{
+    struct in_addr v4;
+    return host[0] != '[' && strchr(host, '.') != NULL && inet_pton(AF_INET, host, &v4) != 1;
+}
+
+/* Returns whether the page is on the host that it calls, which no stranger can have named. */
+static bool is_own_page(const struct http_origin_guard *g, const struct http_request *req,
+                        const char *origin)
+{
+    char host[HTTP_HOST_MAX];
+    struct slice value;
+    if (g->is_loopback || !http_request_field(req, "Host", &value)) {
+        return false;
+    }
+    read_host(value, host);
+    return host[0] != '\0' && strcmp(host, origin) == 0 && !is_public_name(host);
+}
+
+static bool may_be_rebound(const struct http_origin_guard *g, const struct http_request *req,
+                           const char *host)
+{
+    struct slice agent;
+    return g->is_loopback || (http_request_field(req, "User-Agent", &agent) &&
+                              slice_begins(agent, "Mozilla/") && is_public_name(host));
+}
+
 enum shoal_err http_origin_check(const struct http_origin_guard *g, const struct http_request *req,
                                  struct errbuf *why)
 {
@@ -195,12 +224,13 @@ enum shoal_err http_origin_check(const struct http_origin_guard *g, const struct
         const struct http_field *f = &req->fields[i];
         if (http_field_is(f, "Origin")) {
             read_host(without_scheme(f->value), host);
-            if (!is_allowed(g, host)) {
+            if (!is_allowed(g, host) && !is_own_page(g, req, host)) {
                 return refuse("Origin", host, why);
             }
         } else if (http_field_is(f, "Host") && f->value.len > 0) {
             read_host(f->value, host);
-            if (!is_allowed(g, host) && !is_listed(CONTAINER_NAMES, host)) {
+            if (may_be_rebound(g, req, host) && !is_allowed(g, host) &&
+                !is_listed(CONTAINER_NAMES, host)) {
                 return refuse("Host", host, why);
             }
         }

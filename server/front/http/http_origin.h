@@ -1,9 +1,14 @@
-/* HTTP origin: keeps the web pages of others away from a loopback port that has no key.
+/* HTTP origin: keeps the web pages of others away from a port that has no key.
  *
  * A browser reaches that port for any page that it shows. It names the page in the field Origin. A
  * page can also make its own name resolve to 127.0.0.1 (DNS rebinding), and then sends no Origin
  * with its reads; but the field Host has that name. So both fields must name this machine, or a
  * host that the operator allows. Ports and schemes do not count, and no name is resolved.
+ *
+ * A port on another address has names that it cannot know, such as a container's service. Programs
+ * may use any of them, so there the Host of browsers alone is checked. A host that no public DNS
+ * can give out passes too: an address, or a name without a dot. So does an Origin that is this
+ * host.
  *
  * Threads: a guard is immutable after init. */
 #ifndef SHOAL_SERVER_FRONT_HTTP_HTTP_ORIGIN_H
@@ -16,7 +21,8 @@
 #define HTTP_HOST_MAX 256
 
 struct http_origin_guard {
-    bool is_on;                    /* the port is a loopback one, and not all hosts are allowed */
+    bool is_on;                    /* not all hosts are allowed */
+    bool is_loopback;              /* only this machine reaches the port */
     const char *allowed;           /* as http_origin_check_list takes it; NULL: none */
     char listening[HTTP_HOST_MAX]; /* the host that the server was told to listen on */
     char machine[HTTP_HOST_MAX];   /* this machine's name */

@@ -126,14 +126,33 @@ static void test_the_operator_allows_hosts(void **state)
     assert_int_equal(http_origin_check_list("*.", NULL), SHOAL_EINVAL);
 }
 
-static void test_other_ports_take_all(void **state)
+/* `origin` may be NULL. */
+static bool takes_browser(const struct http_origin_guard *g, const char *host, const char *origin)
+{
+    const struct http_field fields[] = { { SLICE_LIT("User-Agent"), SLICE_LIT("Mozilla/5.0") },
+                                         { SLICE_LIT("Host"), slice_from_str(host) },
+                                         { SLICE_LIT("Origin"), slice_from_str(origin) } };
+    const struct http_request req = { .fields = fields, .fields_len = origin != NULL ? 3 : 2 };
+    return http_origin_check(g, &req, NULL) == SHOAL_OK;
+}
+
+static void test_other_ports_take_programs_and_their_own_pages(void **state)
 {
     static const char *const bound[] = { "0.0.0.0:1", "[::]:1", "10.0.0.1:1", "[fe80::1%eth0]:1" };
     struct http_origin_guard g;
     (void)state;
     for (size_t i = 0; i < LEN(bound); i++) {
-        http_origin_init(&g, bound[i], bound[i], NULL);
-        expect(&g, "other.example", true);
+        http_origin_init(&g, bound[i], bound[i], "app.example");
+        assert_true(takes(&g, "Host", "shoal.default.svc"));
+        assert_true(takes_browser(&g, "localhost:1", "http://localhost:5173"));
+        assert_true(takes_browser(&g, "10.0.0.9:1", "http://10.0.0.9:1"));
+        assert_true(takes_browser(&g, "shoal:1", "http://shoal:1"));
+        assert_true(takes_browser(&g, "app.example", "https://app.example"));
+        assert_false(takes_browser(&g, "localhost:1", "https://other.example"));
+        assert_false(takes_browser(&g, "10.0.0.9:1", "http://192.0.2.1"));
+        assert_false(takes_browser(&g, "localhost:1", "null"));
+        assert_false(takes_browser(&g, "other.example:1", "http://other.example:1"));
+        assert_false(takes_browser(&g, "other.example:1", NULL));
     }
 }
 
@@ -143,7 +162,7 @@ int main(void)
         cmocka_unit_test(test_names_of_this_machine_are_taken),
         cmocka_unit_test(test_look_alikes_are_refused),
         cmocka_unit_test(test_the_operator_allows_hosts),
-        cmocka_unit_test(test_other_ports_take_all),
+        cmocka_unit_test(test_other_ports_take_programs_and_their_own_pages),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
