@@ -22,6 +22,7 @@ struct collection_own {
     struct slice members; /* as one JSON object */
     struct own_member list[OWN_MEMBERS_MAX];
     size_t len;
+    bool without_tenant;
     const struct filter *filter;
     const struct access_rules *rules; /* that bind the caller with these names; NULL: none do */
     const struct slice *names;
@@ -110,12 +111,22 @@ static enum shoal_err read_members(struct collection_own *own, struct json_value
     return SHOAL_OK;
 }
 
+static enum shoal_err refuse_tenant(struct errbuf *why)
+{
+    return err_set(why, SHOAL_EDENIED,
+                   "this key is for a user without a tenant, and cannot name a \"" READERS_TENANT
+                   "\"");
+}
+
 static enum shoal_err take_members(struct collection_own *own, const void *members,
                                    struct errbuf *why)
 {
     struct json_doc *doc = NULL;
     struct buf text;
     assert(own->len == 0 && "a collection has one owner");
+    if (own->without_tenant) {
+        return refuse_tenant(why);
+    }
     enum shoal_err rc = json_parse(*(const struct slice *)members, &doc, why);
     if (rc != SHOAL_OK) {
         return rc;
@@ -154,7 +165,7 @@ static enum shoal_err take_restriction(struct collection_own *own, const void *r
                                        struct errbuf *why)
 {
     const struct own_restriction *r = restriction;
-    const struct filter *parts[3] = { NULL, NULL, NULL };
+    const struct filter *parts[4] = { NULL, NULL, NULL, NULL };
     struct slice *names = arena_array(&own->arena, r->names_len, sizeof(*names));
     for (size_t i = 0; names != NULL && i < r->names_len; i++) {
         names[i] = r->names[i];
@@ -177,10 +188,14 @@ static enum shoal_err take_restriction(struct collection_own *own, const void *r
             return SHOAL_ENOMEM;
         }
     }
+    if (r->without_tenant) {
+        own->without_tenant = true;
+        TRY(filter_is_absent(SLICE_LIT(READERS_TENANT), &own->arena, &parts[3], why));
+    }
     const enum shoal_err rc = r->filter.len == 0
                                   ? SHOAL_OK
                                   : filter_parse_text(r->filter, &own->arena, &parts[1], why);
-    return rc == SHOAL_OK ? filter_all(parts, 3, &own->arena, &own->filter) : rc;
+    return rc == SHOAL_OK ? filter_all(parts, 4, &own->arena, &own->filter) : rc;
 }
 
 static enum shoal_err with_own(const struct collection_own *own, const struct filter *filter,
@@ -274,6 +289,11 @@ bool collection_is_confined(const struct collection *c)
     return c->own != NULL;
 }
 
+bool collection_hides_tenants(const struct collection *c)
+{
+    return c->own != NULL && c->own->without_tenant;
+}
+
 const struct collection *collection_whole(const struct collection *c)
 {
     while (c->whole != NULL) {
@@ -329,6 +349,10 @@ static enum shoal_err check_payload(const struct collection_own *own, struct sli
     for (struct json_iter it = json_iter(json_root(doc)); json_next(&it, &key, &value);) {
         const struct own_member *m = find_member(own, key);
         *is_empty = false;
+        if (own->without_tenant && slice_is(key, READERS_TENANT)) {
+            rc = refuse_tenant(why);
+            break;
+        }
         if (m == NULL) {
             continue;
         }
@@ -410,6 +434,9 @@ static enum shoal_err check_path(const struct collection_own *own, struct json_v
     if (!json_string(path, &text) || json_path_parse(text, arena, &parsed, NULL) != SHOAL_OK) {
         return SHOAL_OK; /* it is refused as it is */
     }
+    if (own->without_tenant && slice_is(parsed.steps[0].key, READERS_TENANT)) {
+        return refuse_tenant(why);
+    }
     const struct own_member *m = find_member(own, parsed.steps[0].key);
     return m == NULL ? SHOAL_OK : refuse_member(m, why);
 }
@@ -451,8 +478,9 @@ static enum shoal_err choose(const struct collection_own *own, const struct op *
 static enum shoal_err check_ids(const struct collection_own *own, const struct op *op,
                                 struct errbuf *why)
 {
-    for (uint32_t i = 0; own->len > 0 && i < op->points_len; i++) {
-        if (own_id_is_foreign(own->members, &op->points[i])) {
+    for (uint32_t i = 0; (own->len > 0 || own->without_tenant) && i < op->points_len; i++) {
+        if (own->without_tenant ? own_id_is_owned(&op->points[i])
+                                : own_id_is_foreign(own->members, &op->points[i])) {
             char id[POINT_ID_TEXT_MAX];
             (void)point_id_print(&op->points[i], id);
             return err_set(why, SHOAL_EDENIED,

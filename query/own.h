@@ -25,12 +25,14 @@ struct collection_own;
 
 /* Gives the part of the collection that has these members: a JSON object of texts, whole numbers
  * and booleans. Takes over the caller's reference to `whole` on success; *out is the caller's to
- * unref. SHOAL_EINVAL, SHOAL_ENOMEM. */
+ * unref. SHOAL_EDENIED: it is restricted to the points without a tenant. SHOAL_EINVAL,
+ * SHOAL_ENOMEM. */
 SHOAL_MUST_CHECK enum shoal_err collection_confine(struct collection *whole, struct slice members,
                                                    struct collection **out, struct errbuf *why);
 
 struct own_restriction {
     struct slice filter; /* JSON; empty: none */
+    bool without_tenant; /* Points that have a tenant are neither read nor written. */
     bool by_readers;     /* Points that have readers (readers.h) must list one of the names. */
     const struct slice *names;
     size_t names_len;
@@ -48,6 +50,8 @@ struct slice collection_readers_of(const struct collection *c, struct slice docu
                                    struct slice own);
 /* Returns whether an owner or a restriction may hide points of the collection. */
 bool collection_is_confined(const struct collection *c);
+/* Returns whether it is restricted to the points without a tenant. */
+bool collection_hides_tenants(const struct collection *c);
 /* The collection that this is a part of, or itself: for what the process asks for its own sake.
  * Borrowed. */
 const struct collection *collection_whole(const struct collection *c);

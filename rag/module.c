@@ -10,6 +10,7 @@
 #include "rag/service/documents/source_reads.h"
 #include "rag/service/inference/embeddings.h"
 #include "rag/service/inference/rerank.h"
+#include "rag/service/tenant_index.h"
 
 /* If the collection cannot be had, the work says why. */
 static enum shoal_err warn_of_backlog(struct call *call)
@@ -31,6 +32,7 @@ static enum shoal_err before_work(struct call *call)
     if (operation_reads_points(call->operation)) {
         call->warning = NULL; /* of an earlier run */
         TRY(source_reads_prepare(call, call_collection_name(call)));
+        TRY(tenant_index_ensure(call));
     }
     return warn_of_backlog(call);
 }

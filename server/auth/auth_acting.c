@@ -106,7 +106,13 @@ static enum shoal_err narrow_grants(const struct caller *key, struct slice tenan
             return err_set(why, SHOAL_EDENIED,
                            "this key is for its own points, and cannot act for another tenant");
         }
+        if (tenant.len > 0 && g->without_tenant) {
+            return err_set(why, SHOAL_EDENIED,
+                           "this key is for a user without a tenant; name the tenant first, or "
+                           "together with the user");
+        }
         g->own = tenant.len > 0 ? own : g->own;
+        g->without_tenant = g->own.len == 0;
         g->right = g->right == ACCESS_MANAGE ? ACCESS_WRITE : g->right;
         g->may_index = false;
     }

@@ -4,7 +4,8 @@
  *     "access"        "m" allows everything, and is the default. "r" allows what changes nothing.
  *                     Or a list of {"collection", "access": "r" | "rw", "payload": {member:
  * value}}. With "r", a value may be a list of which one must match, and there may be a "filter"
- *     "readers"       ["user:NAME", "group:NAME", ..]: who the caller is (query/readers.h)
+ *     "readers"       ["user:NAME", "group:NAME", ..]: who the caller is (query/readers.h). The
+ *                     token then needs "access", and a "payload" or "filter" to reach any tenant
  *     "value_exists"  {"collection", "matches": [{"key", "value"}]}: see caller_confirm
  *     "sub"           the tenant whose budget it uses */
 #include "base/json/json_body.h"
@@ -25,6 +26,7 @@ struct claim_reader {
     struct arena *arena;
     struct caller *out;
     struct errbuf *why;
+    bool has_readers; /* The claim is there, in whatever form. */
 };
 
 static enum shoal_err refuse(struct errbuf *why, const char *claim)
@@ -164,6 +166,7 @@ static enum shoal_err read_grant(struct claim_reader *r, struct json_value v,
     }
     out->own = keep_object(r->arena, put_owner, v, &ok);
     out->filter = keep_object(r->arena, put_conditions, v, &ok);
+    out->without_tenant = r->has_readers && out->own.len == 0 && out->filter.len == 0;
     return ok ? check_filter(r, out) : SHOAL_ENOMEM;
 }
 
@@ -189,7 +192,9 @@ static enum shoal_err read_access(struct claim_reader *r, struct json_value clai
     struct json_value access;
     struct slice word;
     if (!json_get(claims, "access", &access)) {
-        return SHOAL_OK;
+        return r->has_readers
+                   ? err_set(r->why, SHOAL_ENOKEY, "a JWT with \"readers\" needs an \"access\" too")
+                   : SHOAL_OK;
     }
     if (!json_string(access, &word)) {
         return read_grants(r, access);
@@ -216,7 +221,9 @@ static bool is_foreign_claim(struct json_value claim)
  * collections. */
 static enum shoal_err read_person(struct claim_reader *r, struct json_value claims)
 {
-    static const struct caller_grant reads_all = { .pattern = "*", .right = ACCESS_READ };
+    static const struct caller_grant reads_all = { .pattern = "*",
+                                                   .right = ACCESS_READ,
+                                                   .without_tenant = true };
     struct json_value v;
     struct slice name;
     struct slice user = SLICE_LIT("");
@@ -294,7 +301,11 @@ static enum shoal_err read_condition(struct claim_reader *r, struct json_value c
 static enum shoal_err read_claims(const struct auth_request *request, struct json_value claims,
                                   struct caller *out, struct errbuf *why)
 {
-    struct claim_reader r = { .arena = request->arena, .out = out, .why = why };
+    struct json_value readers;
+    struct claim_reader r = { .arena = request->arena,
+                              .out = out,
+                              .why = why,
+                              .has_readers = json_get(claims, "readers", &readers) };
     struct slice sub = SLICE_LIT("api key");
     bool ok = true;
     *out = (struct caller){ .kind = CALLER_OPERATOR };

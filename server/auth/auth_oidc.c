@@ -247,10 +247,12 @@ static enum shoal_err map_grants(const struct claim_mapper *m, const struct oidc
             }
             const char *pattern = r->pattern != NULL ? r->pattern : private_pattern(m, *tenant);
             TRY_ALLOC(pattern);
+            const bool has_all = r->all_points || r->pattern == NULL || r->right == ACCESS_MANAGE;
             grants[m->out->grants_len++] = (struct caller_grant){
                 .pattern = pattern,
                 .right = r->right,
-                .own = r->all_points || r->pattern == NULL ? SLICE_LIT("") : own,
+                .own = has_all ? SLICE_LIT("") : own,
+                .without_tenant = !has_all && own.len == 0,
             };
         }
     }

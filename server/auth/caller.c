@@ -113,7 +113,7 @@ bool caller_covers(const struct caller *c, struct slice collection)
 bool caller_shares(const struct caller *c, struct slice collection)
 {
     const struct caller_grant *g = c->kind == CALLER_TENANT ? find_grant(c, collection) : NULL;
-    return g != NULL && (g->own.len > 0 || g->filter.len > 0);
+    return g != NULL && (g->own.len > 0 || g->filter.len > 0 || g->without_tenant);
 }
 
 bool caller_obeys_readers(const struct caller *c, struct slice collection)
@@ -127,14 +127,17 @@ static enum shoal_err confine(const struct caller *c, const struct caller_grant 
                               bool by_readers, struct collection *whole, struct collection **out,
                               struct errbuf *why)
 {
-    const struct own_restriction r = {
-        grant->filter,  by_readers,          c->readers,
-        c->readers_len, whole->access_rules, whole->has_joint_readers
-    };
+    const struct own_restriction r = { .filter = grant->filter,
+                                       .without_tenant = grant->without_tenant,
+                                       .by_readers = by_readers,
+                                       .names = c->readers,
+                                       .names_len = c->readers_len,
+                                       .rules = whole->access_rules,
+                                       .has_joint_readers = whole->has_joint_readers };
     *out = whole;
     enum shoal_err rc = grant->own.len > 0 ? collection_confine(whole, grant->own, out, why)
                                            : SHOAL_OK;
-    if (rc == SHOAL_OK && (by_readers || r.filter.len > 0)) {
+    if (rc == SHOAL_OK && (by_readers || r.filter.len > 0 || r.without_tenant)) {
         whole = *out;
         rc = collection_restrict(whole, &r, out, why);
     }

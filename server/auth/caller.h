@@ -1,7 +1,7 @@
 /* Caller: who sends a request, by the credential that came with it, and what that one may do.
  *
  *     operator   has the key of --api-key: may do everything. So may anybody where that option is
- *                not set, as long as no tenant's key is shown
+ *                not set, as long as no tenant's key is shown (but see server/service/keyless.h)
  *     reader     has that of --read-only-api-key: may ask whatever changes nothing
  *     tenant     has a key of the catalog (server/auth/access.h), or a JWT that the operator's
  *                key has signed for certain collections: may do what its route and its collection
@@ -13,7 +13,8 @@
  * Where points have readers (query/readers.h), a tenant sees those that list one of its names, and
  * those without any. Only a key of the catalog that may manage the collection is exempt.
  *
- * A backend that acts for a user (wire/acting.h) is a tenant here, whatever its own key is.
+ * A backend that acts for a user (wire/acting.h) is a tenant here, whatever its own key is. A user
+ * for whom no backend or token names a tenant reaches only the points that have none.
  *
  * An operation names its right in server/front/operations.c. A caller is made once, where the
  * request comes in, and lives in the request's arena.
@@ -65,6 +66,7 @@ struct caller_grant {
      * collection with others. Empty: all points are its own. */
     struct slice own;
     struct slice filter; /* JSON: only the points that match are read; empty: all are */
+    bool without_tenant; /* It is a user's who has no tenant, and reaches no tenant's points. */
 };
 
 struct caller {

@@ -62,10 +62,9 @@ def test_a_key_that_reads_all_lends_any_name(server: Shoald) -> None:
     manager = new_key(server, "app", access="manage", all_points=True)
     for key in (KEY, READ_ONLY, manager, token({"access": "m"}), token({"access": "r"})):
         assert seen(server, key) == [1, 2, 3, 4, 5, 6]
-        assert seen(server, acting(key)) == [1, 4]
-        assert seen(server, acting(key, user="ada")) == [1, 2, 4]
-        assert seen(server, acting(key, group=["ada", "hr"])) == [1, 3, 4, 5]
-        assert seen(server, acting(key, group="a:b&c=d é+%")) == [1, 4, 6]
+        assert seen(server, acting(key, tenant="acme", user="ada")) == [1, 2]
+        assert seen(server, acting(key, tenant="acme", group=["ada", "hr"])) == [1, 3]
+        assert seen(server, acting(key, group="a:b&c=d é+%")) == [6]
         assert seen(server, acting(key, tenant="acme")) == [1]
         assert seen(server, acting(key, tenant="zeta", user="ada", group="hr")) == [4, 5]
         assert seen(server, acting(key, tenant="unknown")) == []
@@ -75,21 +74,57 @@ def test_no_key_gains_a_name_or_a_tenant(server: Shoald) -> None:
     everybody: dict[str, Any] = {"user": "ada", "group": "hr"}
     own = new_key(server, "acme")
     assert seen(server, acting(own, **everybody)) == seen(server, acting(own, tenant="acme")) == [1]
-    assert seen(server, acting(new_key(server, "app", all_points=True), **everybody)) == [1, 4]
-    for bob in (token({"access": "r", "readers": ["user:bob", "group:hr"]}),
-                acting(KEY, user="bob", group="hr")):
-        assert seen(server, acting(bob, **everybody)) == [1, 3, 4, 5]
-        assert seen(server, acting(bob, user="ada")) == [1, 4]
+    assert seen(server, acting(new_key(server, "app", all_points=True), tenant="acme",
+                               **everybody)) == [1]
+    of_acme = [{"collection": "notes", "access": "r", "payload": {"tenant": "acme"}}]
+    for bob in (token({"access": of_acme, "readers": ["user:bob", "group:hr"]}),
+                acting(KEY, tenant="acme", user="bob", group="hr")):
+        assert seen(server, acting(bob, **everybody)) == [1, 3]
+        assert seen(server, acting(bob, user="ada")) == [1]
         assert ok(server, acting(bob, user="ada"), "GET", "/v1/caller")["subject"] == "bob"
     only_zeta = {"must": [{"key": "tenant", "match": {"value": "zeta"}}]}
     filtered = token({"access": [{"collection": "notes", "access": "r", "filter": only_zeta}]})
-    assert seen(server, acting(filtered)) == [4]
+    assert seen(server, acting(filtered, tenant="zeta")) == [4]
     assert seen(server, acting(filtered, tenant="acme")) == []
     for key in (own, acting(KEY, tenant="acme")):
         assert seen(server, acting(key)) == [1]
         assert call(server, acting(key, tenant="zeta"), "POST", f"{POINTS}/scroll", {})[0] == 403
     assert call(server, acting(KEY, tenant="acme"), "GET",
                 "/v1/collections/notes/documents?tenant=zeta")[0] == 403
+
+
+def test_a_user_without_a_tenant_reaches_no_tenant(server: Shoald) -> None:
+    path = "/collections/mixed/points"
+    ok(server, KEY, "PUT", "/collections/mixed", {"vectors": {"size": 1, "distance": "Dot"}})
+    stored = [{"id": 1, "vector": [1.0], "payload": {"tenant": "acme"}},
+              {"id": 2, "vector": [2.0], "payload": {"tenant": "acme", "_readers": ["group:hr"]}},
+              {"id": 3, "vector": [3.0], "payload": {}}]
+    ok(server, KEY, "PUT", f"{path}?wait=true", {"points": stored})
+
+    def points(key: str) -> Any:
+        return ok(server, key, "POST", f"{path}/scroll", {"with_vector": True})["points"]
+
+    grant = {"collection": "mixed", "access": "rw"}
+    writers = [acting(KEY), acting(KEY, user="eve", group="hr"),
+               acting(new_key(server, "app", all_points=True), user="eve"),
+               token({"access": [grant], "readers": ["group:hr"]})]
+    for key in (*writers, acting(READ_ONLY, group="hr"),
+                token({"access": "r", "readers": ["group:hr"]})):
+        assert points(key) == stored[2:]
+        assert "tenant" in ok(server, KEY, "GET", "/collections/mixed")["payload_schema"]
+        assert call(server, acting(key, tenant="acme"), "POST", f"{path}/count", {})[0] == 403
+        assert call(server, key, "GET", "/v1/collections/mixed/documents?tenant=acme")[0] == 403
+    for key in writers:
+        assert [call(server, key, method, f"{path}{action}?wait=true", body)[0]
+                for method, action, body in (
+                    ("PUT", "", {"points": [{**stored[0], "id": 4}]}),
+                    ("POST", "/payload", {"points": [3], "payload": {"tenant": "acme"}}),
+                    ("PUT", "/payload", {"points": [3], "payload": {"tenant": "acme"}}),
+                    ("PUT", "", {"points": [{**stored[2], "id": 1}]}),
+                    ("POST", "/delete", {"points": [1, 2]}))] == [403, 403, 403, 409, 200]
+    assert points(KEY) == points(token({"access": [grant]}))[:1] + stored[1:] == stored
+    named = {**grant, "access": "r", "payload": {"tenant": ["acme", "zeta"]}}
+    assert points(token({"access": [named], "readers": ["group:hr"]})) == stored[:2]
 
 
 def test_no_key_gains_a_right_or_a_collection(server: Shoald) -> None:
@@ -128,7 +163,7 @@ def test_what_is_not_understood_is_refused(server: Shoald, names: str) -> None:
 def test_the_key_is_still_needed(server: Shoald) -> None:
     for key in (acting(""), acting("guessed"), "shoal_for:user=ada", "shoal_for::" * 5 + KEY):
         assert call(server, key, "GET", "/collections")[0] == 401
-    assert seen(server, "shoal_for::" * 4 + KEY) == [1, 4]
+    assert seen(server, "shoal_for:tenant=acme:" * 4 + KEY) == [1]
 
 
 def test_a_server_without_keys_obeys_or_refuses(tmp_path: pathlib.Path) -> None:

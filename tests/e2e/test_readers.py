@@ -110,12 +110,14 @@ def test_odd_readers_name_nobody(points):
     assert points.person(["user:sales", *SALES]).ids() == [0, 1]
     for value in odd:
         assert points.person(value).ids() == [0]
-    assert Client(points.server, points.name, token({"readers": ["sales"]})).ids() == points.ids()
+    assert Client(points.server, points.name, token({"access": "m", "readers": ["sales"]})
+                  ).ids() == points.ids()
     edit = {"payload": {"_readers": ["ada"]}, "points": [2]}
     assert "names nobody" in points.call("POST", "/points/payload", edit)[1]["warning"]
     for value in ("group:a", [f"group:{i}" for i in range(1001)]):
         assert points.person(value).call("POST", "/points/count", {})[0] == 401
-    for claims in ({"readers": SALES}, {"access": "r", "readers": ["user:a", "sales"]},
+    for claims in ({"readers": SALES}, {"readers": ["sales"]}, {"readers": None},
+                   {"access": "r", "readers": ["user:a", "sales"]},
                    {"access": "r", "readers": ["user:a", "user:b"]}):
         assert Client(points.server, points.name, token(claims)).call("GET", "/points/0")[0] == 401
     edit = {"keys": ["_readers[]"], "points": [0]}

@@ -30,6 +30,9 @@ static bool concerns(const struct call *call, const struct collection *c,
                      const struct catalog_record *source)
 {
     const struct slice owner = collection_owner(c);
+    if (collection_hides_tenants(c)) {
+        return source_tenant(source).len == 0;
+    }
     return owner.len == 0 || slice_equal(source_tenant(source), call->caller->tenant) ||
            slice_equal(owner, caller_tenant_members(source_tenant(source), call->arena));
 }
@@ -39,6 +42,9 @@ bool source_reads_sees_all(const struct call *call, struct slice name, const str
                            const struct catalog_record *source)
 {
     const struct slice owner = collection_owner(c);
+    if (collection_hides_tenants(c) && source_tenant(source).len > 0) {
+        return false;
+    }
     for (size_t i = 0; collection_is_confined(c) && i < call->caller->grants_len; i++) {
         if (call->caller->grants[i].filter.len > 0) {
             return false;

@@ -13,7 +13,8 @@ static const struct json_type access_type = {
 
 static void write_all_points(struct json_writer *w, const void *grant)
 {
-    json_put_bool(w, ((const struct caller_grant *)grant)->own.len == 0);
+    const struct caller_grant *g = grant;
+    json_put_bool(w, g->own.len == 0 && !g->without_tenant);
 }
 
 static const struct json_type all_points_type = { .schema = "{\"type\":\"boolean\"}",

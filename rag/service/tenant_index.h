@@ -1,0 +1,15 @@
+/* Tenant index: a user without a tenant reads only the points whose "tenant" is empty. Without an
+ * index of that field, each of its searches and counts would read payloads. So its first request
+ * makes one, and one request a minute looks whether it is still there.
+ *
+ * Threads: any; blocks. */
+#ifndef SHOAL_RAG_SERVICE_TENANT_INDEX_H
+#define SHOAL_RAG_SERVICE_TENANT_INDEX_H
+
+#include "server/service/call.h"
+
+/* Call it before the work of a read. The results are the same without the index, so a failure to
+ * make it is only logged. SHOAL_EBUSY: call_may_wait has deferred the call. */
+SHOAL_MUST_CHECK enum shoal_err tenant_index_ensure(struct call *call);
+
+#endif
