@@ -46,7 +46,7 @@ ENV SHOALD_DATA=/var/lib/shoal \
     SHOALD_NNG=tcp://0.0.0.0:6334
 EXPOSE 6333 6334
 HEALTHCHECK --interval=10s --timeout=5s --start-period=60s \
-    CMD ["sh", "-c", "shoal --timeout 4s status | grep -q ': ready$'"]
+    CMD ["sh", "-c", "SHOALC_KEY=${SHOALC_KEY:-${SHOALD_API_KEY:-$SHOALD_READ_ONLY_API_KEY}} shoal --timeout 4s status | grep -q ': ready$'"]
 ENTRYPOINT ["shoald"]
 
 FROM server AS core

@@ -12,6 +12,7 @@
 #include "rag/process/rag_engine.h"
 #include "server/process/child.h"
 #include "server/process/options.h"
+#include "wire/peer_proof.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -32,6 +33,7 @@ struct embedded_models {
     char dir[DISK_PATH_MAX];
     char model_option[DISK_PATH_MAX]; /* empty: none */
     bool has_generator;
+    struct peer_secrets secrets; /* by which the engine and its generator know each other */
     struct mutex mutex; /* held while they start; guards all below */
     struct streams *streams;
     struct front_nng *front;
@@ -50,6 +52,7 @@ static enum shoal_err open_front(struct embedded_models *m, struct errbuf *why)
                                              .queue_len_max = FRONT_QUEUE_MAX,
                                              .clock = m->config.clock };
     TRY(backend_claim_nng(why));
+    (void)transport_nng_set_secrets(m->config.transport, &m->secrets); /* They never change. */
     TRY(streams_new(m->config.clock, rand_system(), &m->streams, why));
     TRY(front_nng_open(&config, &m->front, why));
     front_nng_serve(m->front, &(struct front_nng_parts){ .engine = m->config.engine,
@@ -84,7 +87,8 @@ static enum shoal_err start_generator(struct embedded_models *m, struct errbuf *
     }
     options_release(&options);
     model_router_expect(m->rag.parts.router, GENERATOR_NAME);
-    return child_start("generator", program, argv, m->config.clock, &m->child, why);
+    return child_start("generator", program, argv, peer_secrets_bytes(&m->secrets), m->config.clock,
+                       &m->child, why);
 }
 
 static void stop(struct embedded_models *m)
@@ -144,6 +148,7 @@ enum shoal_err embedded_models_new(struct peers *peers, const struct clock *cloc
     struct embedded_models *m = *out = mem_calloc(1, sizeof(*m));
     TRY_ALLOC(m);
     mutex_init(&m->mutex);
+    peer_secrets_draw(&m->secrets);
     return rag_engine_open(&m->rag, peers, clock, metrics);
 }
 

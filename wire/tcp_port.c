@@ -95,6 +95,11 @@ static int from_errno(int error)
 
 /* --- connections ------------------------------------------------------------------------------ */
 
+struct remote_host tcp_conn_host(const struct tcp_conn *c)
+{
+    return remote_host_of(c->fd);
+}
+
 int tcp_conn_read(struct tcp_conn *c, void *room, size_t room_len, size_t *len)
 {
     assert(room_len > 0);

@@ -11,6 +11,7 @@
 #define SHOAL_WIRE_TCP_PORT_H
 
 #include "base/clock.h"
+#include "base/remote_host.h"
 #include "base/slice.h"
 
 #include <stddef.h>
@@ -55,6 +56,8 @@ void tcp_port_stop(struct tcp_port *port);
 /* Waits for the callbacks under way. No connection is left when these have returned. NULL is
  * fine. */
 void tcp_port_free(struct tcp_port *port);
+
+struct remote_host tcp_conn_host(const struct tcp_conn *c);
 
 /* Never block. NNG_EAGAIN: not now. NNG_ECONNSHUT: the other side sends no more. */
 int tcp_conn_read(struct tcp_conn *c, void *room, size_t room_len, size_t *len);

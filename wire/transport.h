@@ -23,6 +23,7 @@
 #include <stdint.h>
 
 struct clock;
+struct peer_secrets;
 struct transport;
 struct transport_listener;
 struct transport_peer;
@@ -82,6 +83,9 @@ struct transport {
      * names the zone, it believes only the certificates of others. */
     char zone[ZONE_NAME_MAX + 1];
     bool is_zone_certified;
+    /* These follow the catalog's map, and peer_trust.h tells their effect. */
+    atomic_bool may_meet_earlier;    /* The cluster may have a process before 0.7.0. */
+    atomic_bool bars_other_machines; /* A tenant has a key. */
 };
 
 struct transport_listener {
@@ -95,7 +99,11 @@ struct transport_peer {
 
 struct transport_exchange {
     struct transport *transport;
-    bool is_stranger; /* whoever asks has not the secret that transport_nng_set_secret has set */
+    /* The asker has not proved the cluster's secret, or shown a certificate where there is none. */
+    bool is_stranger;
+    bool is_client;        /* It is a stranger who may not send the cluster's own messages. */
+    bool is_remote;        /* It is on another machine. */
+    bool has_shaken_hands; /* It says that it is a process of a cluster. */
     const char *zone; /* the zone that the asker has shown; NULL or empty: none */
 };
 
@@ -147,12 +155,10 @@ SHOAL_MUST_CHECK enum shoal_err transport_nng_set_tls(struct transport *t,
 /* A certificate names a zone by a URI among its subject's alternative names. */
 #define TRANSPORT_ZONE_URI "urn:shoal:zone:"
 
-/* What the processes of a cluster know each other by: each request of this transport has it, and of
- * requests that come without it the exchange says so. Before the first dial and listen. At least
- * TRANSPORT_SECRET_MIN bytes, from which 124 bits are made: they travel readably, unless over TLS.
- */
-#define TRANSPORT_SECRET_MIN 16
-void transport_nng_set_secret(struct transport *t, struct slice secret);
+/* Sets what the processes of a cluster know each other by (peer_proof.h), and returns whether that
+ * is a change. With a secret, a peer gets no call until it has proved one too. May be called while
+ * connections are there, but the token is set before the first and stays. */
+bool transport_nng_set_secrets(struct transport *t, const struct peer_secrets *secrets);
 
 SHOAL_MUST_CHECK enum shoal_err transport_listen(struct transport *t, const char *url,
                                                  transport_on_request *on_request, void *arg,

@@ -2,7 +2,6 @@
  * know NNG. */
 #include "wire/transport_nng.h"
 
-#include "base/digest.h"
 #include "base/mem.h"
 #include "wire/tcp_dialer.h"
 
@@ -87,6 +86,7 @@ static void nng_transport_free(struct transport *t)
 {
     tcp_dialer_free(((struct nng_transport *)t)->dialer);
     transport_nng__tls_free(((struct nng_transport *)t)->tls);
+    peer_trust_release(&((struct nng_transport *)t)->trust);
     mem_free(t);
 }
 
@@ -105,17 +105,9 @@ static const struct transport_ops nng_ops = {
     .free = nng_transport_free,
 };
 
-void transport_nng_set_secret(struct transport *transport, struct slice secret)
+bool transport_nng_set_secrets(struct transport *t, const struct peer_secrets *secrets)
 {
-    struct nng_transport *t = (struct nng_transport *)transport;
-    uint8_t digest[DIGEST_LEN];
-    assert(secret.len >= TRANSPORT_SECRET_MIN);
-    digest_raw(secret, digest);
-    for (size_t i = 0; i < TRANSPORT_NNG_SECRET_LEN; i++) {
-        t->secret[i] = (char)(i % 4 == 0 ? digest[i] & 0x7f
-                                         : digest[i]); /* the first bit ends the ids */
-    }
-    t->secret_len = TRANSPORT_NNG_SECRET_LEN;
+    return peer_trust_set(&((struct nng_transport *)t)->trust, secrets);
 }
 
 void transport_nng_use_socket(struct transport *t, const struct activation_socket *lent)
@@ -147,6 +139,7 @@ enum shoal_err transport_nng_new(unsigned lent, const struct clock *clock, struc
     *t = (struct nng_transport){ .base = { .ops = &nng_ops, .lent = lent },
                                  .clock = clock,
                                  .dialer = dialer };
+    peer_trust_init(&t->trust, &t->base, clock);
     *out = &t->base;
     return SHOAL_OK;
 }

@@ -8,6 +8,7 @@
 #ifndef SHOAL_WIRE_TRANSPORT_NNG_H
 #define SHOAL_WIRE_TRANSPORT_NNG_H
 
+#include "wire/peer_trust.h"
 #include "wire/port_sharing.h"
 #include "wire/transport.h"
 
@@ -15,8 +16,6 @@
 #include <stdbool.h>
 
 #define TRANSPORT_NNG_URL_MAX 256u
-/* Four ids; with that of the request a frame stays aligned to 16 (transport_nng_pipe.c). */
-#define TRANSPORT_NNG_SECRET_LEN 16u
 
 struct nng_tls;
 struct tcp_dialer;
@@ -26,10 +25,7 @@ struct nng_transport {
     const struct clock *clock;
     struct tcp_dialer *dialer; /* for tcp:// */
     struct nng_tls *tls;       /* NULL: connections over TCP are open */
-    /* Goes before the id of each request, as if it had passed devices with these ids: a listener
-     * without a secret, and NNG's own sockets, repeat them and think no more of it. */
-    char secret[TRANSPORT_NNG_SECRET_LEN];
-    size_t secret_len;                         /* 0: there is none */
+    struct peer_trust trust;
     const struct activation_socket *activated; /* NULL: listeners make their own sockets */
     transport_on_http2 *on_http2;              /* NULL: its ports are not shared */
     void *http2_arg;

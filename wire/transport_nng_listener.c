@@ -2,7 +2,6 @@
  * and bounds both. */
 #include "base/log.h"
 #include "base/mem.h"
-#include "base/secret.h"
 #include "base/thread.h"
 #include "wire/activation.h"
 #include "wire/first_bytes.h"
@@ -76,11 +75,15 @@ static void resume_first(struct listener *l)
     }
 }
 
-/* The secret is what the ids begin with. */
-static bool knows_secret(const struct nng_transport *t, struct slice ids)
+static struct peer_trust *trust_of(const struct listener *l)
 {
-    ids.len = ids.len < t->secret_len ? ids.len : t->secret_len;
-    return t->secret_len == 0 || secret_matches(slice_make(t->secret, t->secret_len), ids);
+    return &((struct nng_transport *)l->base.transport)->trust;
+}
+
+static void screen(struct pipe *p, struct message *m)
+{
+    peer_trust_screen(trust_of(transport_nng__pipe_owner(p)), transport_nng__pipe_standing(p),
+                      transport_nng__ids_of(m), transport_nng__frame_of(m), &m->as.exchange);
 }
 
 /* The dialer judges the reply. This process only tells its operator what may have happened. */
@@ -92,8 +95,7 @@ static void answer_handshake(struct listener *l, struct transport_exchange *x,
                                                      : HANDSHAKE_NO_DIRECTORY,
                              .cluster = atomic_load(&t->cluster) };
     memcpy(own.zone, t->zone, sizeof(own.zone));
-    if (!x->is_stranger && dialer->wanted != 0 &&
-        handshake_judge(dialer, &own) == HANDSHAKE_OTHER_CLUSTER &&
+    if (dialer->wanted != 0 && handshake_judge(dialer, &own) == HANDSHAKE_OTHER_CLUSTER &&
         !atomic_exchange(&l->has_warned, true)) {
         log_warn("another cluster looks for one of its nodes at this address, and is turned away. "
                  "If this process replaces that node, start it with --join and an empty --data");
@@ -109,14 +111,18 @@ static void take_request(struct pipe *p, struct message *m)
 {
     struct listener *l = transport_nng__pipe_owner(p);
     struct handshake dialer;
-    m->as.exchange.is_stranger = !knows_secret((const struct nng_transport *)l->base.transport,
-                                               transport_nng__ids_of(m));
+    SCOPED(buf_release) struct buf reply = buf_make(WIRE_MESSAGE_MAX);
     transport_nng__pipe_hold(p); /* until it is answered */
     m->as.exchange.zone = transport_nng__pipe_zone(p);
     if ((l->base.transport->shakes_hands || l->base.transport->zone[0] != '\0') &&
         handshake_decode(transport_nng__frame_of(m), false, &dialer)) {
         transport_nng__pipe_take_zone(p, dialer.zone);
         answer_handshake(l, &m->as.exchange, &dialer);
+        return;
+    }
+    if (peer_trust_answer(trust_of(l), transport_nng__pipe_standing(p), transport_nng__frame_of(m),
+                          &reply)) {
+        transport_nng__answer(&m->as.exchange, buf_slice(&reply));
         return;
     }
     l->on_request(l->arg, &m->as.exchange, transport_nng__frame_of(m));
@@ -198,6 +204,7 @@ static const struct pipe_ops ops = {
     .hello_there = PIPE_HELLO_REQ,
     .greeted = greeted,
     .admit = admit,
+    .screen = screen,
     .take = take_request,
     .over = over,
     .gone = gone,
@@ -221,10 +228,13 @@ static bool enter(struct listener *l, struct pipe *p)
 }
 
 /* Of what fails here the caller sees its connection lost. */
-static void connect(struct listener *l, struct pipe_link link)
+static void open_pipe(struct listener *l, struct pipe_link link, struct remote_host host)
 {
     struct pipe *p = NULL;
     if (transport_nng__pipe_new(&ops, l, l->base.transport, link, l->scheme, &p) == SHOAL_OK) {
+        struct peer_standing *standing = transport_nng__pipe_standing(p);
+        standing->host = host;
+        standing->has_certificate = transport_nng__has_scheme(l->scheme, "tls+tcp://");
         if (enter(l, p)) {
             transport_nng__pipe_start(p);
         }
@@ -234,7 +244,7 @@ static void connect(struct listener *l, struct pipe_link link)
 
 static void on_conn(void *arg, struct tcp_conn *conn)
 {
-    connect(arg, (struct pipe_link){ .conn = conn });
+    open_pipe(arg, (struct pipe_link){ .conn = conn }, tcp_conn_host(conn));
 }
 
 /* A shared port gives HTTP/2 away. Under TLS it gives all other sockets to NNG. */
@@ -252,8 +262,9 @@ static bool divert(void *arg, int fd, struct slice first)
         return false;
     }
     (void)transport_nng__secure_listener(t, l->stream, &l->tls); /* The last files stay. */
+    const struct remote_host host = remote_host_of(fd);
     if (transport_nng__secure_socket(l->stream, fd, &stream) == 0) {
-        connect(l, (struct pipe_link){ .stream = stream });
+        open_pipe(l, (struct pipe_link){ .stream = stream }, host);
     }
     return true;
 }
@@ -263,7 +274,8 @@ static void on_accept(void *arg)
     struct listener *l = arg;
     const int rv = nng_aio_result(l->accept);
     if (rv == 0 && !l->resting) {
-        connect(l, (struct pipe_link){ .stream = nng_aio_get_output(l->accept, 0) });
+        open_pipe(l, (struct pipe_link){ .stream = nng_aio_get_output(l->accept, 0) },
+                  (struct remote_host){ .is_other_machine = false });
     }
     l->resting = rv == NNG_ENOMEM || rv == NNG_ENOFILES;
     if (l->resting) {

@@ -3,7 +3,8 @@
  * A call has a slot, whose place in the table is in its request's id, so that an answer finds it;
  * the rest of the id counts the slot's calls, so that a late answer finds nothing. The caller's
  * thread sends the request itself. While there is no connection it waits in its slot. Between the
- * processes of a cluster a connection counts only after its handshake.
+ * processes of a cluster a connection counts only after its handshake, and where there is a secret
+ * after both sides have proved it (peer_proof.h).
  *
  * One timer serves all deadlines. It is set for the first of them, and set again only for a call
  * that ends earlier, which is rare: so a call costs no timer. What it finds over its time, without
@@ -12,6 +13,7 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/rand.h"
 #include "base/thread.h"
 #include "wire/frame.h"
 #include "wire/handshake.h"
@@ -29,6 +31,11 @@
 
 _Static_assert((TRANSPORT_CALLS_MAX & (TRANSPORT_CALLS_MAX - 1)) == 0, "places are bits of an id");
 #define ID_FIRST_BIT 0x80000000u /* set in the id of a message, as devices' ids have it not */
+/* The id of a handshake, a challenge or a proof, which no call has. */
+#define ID_OPENING ID_FIRST_BIT
+
+/* The reply that a connection waits for before it takes calls. */
+enum opening { OPENING_NONE, OPENING_HANDSHAKE, OPENING_CHALLENGE, OPENING_PROOF };
 
 struct nng_call {
     uint32_t id; /* of this call or, when the slot is free, of the last one */
@@ -64,8 +71,13 @@ struct nng_peer {
     size_t under_way;  /* calls whose callback has not returned */
     struct pipe *pipe; /* held; NULL while there is none */
     bool connected;    /* it is there, and takes calls */
-    bool is_shaking;   /* its handshake is under way */
-    bool is_mistaken;  /* the last handshake showed another process than the one that is wanted */
+    bool is_mistaken;  /* the last connection led to another process than the one that is wanted */
+    enum opening opening;
+    struct tcp_conn *conn; /* the pipe's, unless it has a stream */
+    struct peer_nonces nonces;
+    bool has_nonces;
+    bool is_earlier;          /* The listener knows no proofs. */
+    uint64_t secrets_version; /* of those that the listener was last shown */
     size_t pipes_len;  /* of which something is left */
     uint64_t timer_ns; /* when it fires; NEVER: it is not set */
     bool closed;
@@ -73,9 +85,14 @@ struct nng_peer {
     uint64_t patient_until_ns; /* no call is given up before, when there is no connection */
 };
 
-static const struct nng_transport *transport_of(const struct nng_peer *peer)
+static struct nng_transport *transport_of(const struct nng_peer *peer)
 {
-    return (const struct nng_transport *)peer->base.transport;
+    return (struct nng_transport *)peer->base.transport;
+}
+
+static struct peer_trust *trust_of(const struct nng_peer *peer)
+{
+    return &transport_of(peer)->trust;
 }
 
 static uint64_t now_ns(const struct nng_peer *peer)
@@ -167,6 +184,25 @@ static void on_timer(void *arg)
 
 /* --- the connection ------------------------------------------------------------------------- */
 
+/* The token goes before the id, as if the request had passed devices with these ids: a listener
+ * repeats them. Only a listener that knows no proofs gets it, and the others get zeros. */
+static void put_ids(const struct nng_peer *peer, struct parcel *parcel, uint32_t id)
+{
+    assert(mutex_is_held(&peer->mutex));
+    static const char zeros[PEER_TOKEN_LEN];
+    const struct peer_trust *trust = trust_of(peer);
+    char *ids = transport_nng__parcel_ids(parcel);
+    id = __builtin_bswap32(id);
+    memcpy(ids, peer->is_earlier ? trust->token : zeros, trust->token_len);
+    memcpy(ids + trust->token_len, &id, sizeof(id));
+}
+
+static struct parcel *parcel_new(const struct nng_peer *peer, struct slice message)
+{
+    return transport_nng__parcel_new(peer->url, NULL, trust_of(peer)->token_len + PIPE_ID_LEN,
+                                     message);
+}
+
 static void send_waiting(struct nng_peer *peer, struct pipe *p)
 {
     assert(mutex_is_held(&peer->mutex));
@@ -174,6 +210,7 @@ static void send_waiting(struct nng_peer *peer, struct pipe *p)
         struct parcel *parcel = peer->calls[i]->unsent;
         if (parcel != NULL) {
             peer->calls[i]->unsent = NULL;
+            put_ids(peer, parcel, peer->calls[i]->id);
             transport_nng__pipe_send(p, parcel);
         }
     }
@@ -186,10 +223,129 @@ static void take_calls(struct nng_peer *peer, struct pipe *p)
     peer->connected_ns = now_ns(peer);
     peer->rest_ms = 0;
     peer->told = false;
-    peer->is_shaking = false;
+    peer->opening = OPENING_NONE;
     peer->is_mistaken = false;
+    if (peer->wanted != 0 && peer->conn != NULL) {
+        const struct remote_host host = tcp_conn_host(peer->conn);
+        peer_trust_add_machine(trust_of(peer), &host);
+    }
     send_waiting(peer, p);
 }
+
+/* Ends a connection to a process that is not the wanted one, which is not about to listen there. */
+static void turn_away(struct nng_peer *peer, struct pipe *p)
+{
+    assert(mutex_is_held(&peer->mutex));
+    peer->is_mistaken = true;
+    peer->patient_until_ns = 0;
+    set_timer(peer, 0);
+    transport_nng__pipe_cut(p);
+}
+
+/* Sends a frame that was encoded with the outcome `rc`. */
+static void send_opening(struct nng_peer *peer, struct pipe *p, enum shoal_err rc,
+                         const struct buf *frame)
+{
+    struct parcel *parcel = rc == SHOAL_OK ? parcel_new(peer, buf_slice(frame)) : NULL;
+    if (parcel == NULL) {
+        transport_nng__pipe_cut(p);
+        return;
+    }
+    put_ids(peer, parcel, ID_OPENING);
+    transport_nng__pipe_send(p, parcel);
+}
+
+/* --- proofs --------------------------------------------------------------------------------- */
+
+static void begin_challenge(struct nng_peer *peer, struct pipe *p)
+{
+    assert(mutex_is_held(&peer->mutex));
+    if (peer_trust_secrets(trust_of(peer), &peer->secrets_version).len == 0) {
+        take_calls(peer, p);
+        return;
+    }
+    SCOPED(buf_release) struct buf frame = buf_make(WIRE_MESSAGE_MAX);
+    rand_system()->fill(rand_system()->arg, peer->nonces.of[PEER_DIALER], PEER_NONCE_LEN);
+    peer->opening = OPENING_CHALLENGE;
+    send_opening(peer, p, peer_challenge_encode(&frame, PEER_DIALER, &peer->nonces), &frame);
+}
+
+static void send_proof(struct nng_peer *peer, struct pipe *p)
+{
+    SCOPED(buf_release) struct buf frame = buf_make(WIRE_MESSAGE_MAX);
+    const struct peer_secrets secrets = peer_trust_secrets(trust_of(peer), &peer->secrets_version);
+    const struct peer_proof proof = peer_proof_make(&secrets, PEER_DIALER, &peer->nonces,
+                                                    peer->wanted);
+    send_opening(peer, p, peer_proof_encode(&frame, PEER_DIALER, &proof), &frame);
+}
+
+static void refuse_listener(struct nng_peer *peer, struct pipe *p, const char *reason)
+{
+    if (!peer->is_mistaken) {
+        log_warn("a process does not prove that it is of this cluster, and gets no calls",
+                 LOG_STR("url", peer->url), LOG_STR("why", reason));
+    }
+    turn_away(peer, p);
+}
+
+/* Returns whether the connection counts among the trust's `earlier_links`. A server counts only
+ * the nodes of its catalog. A model worker knows none, and counts its gateway. */
+static bool is_earlier_link(const struct nng_peer *peer)
+{
+    return peer->is_earlier && trust_of(peer)->token_len == 0 &&
+           (peer->wanted != 0 || !peer->base.transport->shakes_hands);
+}
+
+static void end_challenge(struct nng_peer *peer, struct pipe *p, struct slice reply)
+{
+    assert(mutex_is_held(&peer->mutex));
+    peer->has_nonces = peer_challenge_decode(reply, PEER_LISTENER, &peer->nonces);
+    if (peer->has_nonces) {
+        peer->opening = OPENING_PROOF;
+        send_proof(peer, p);
+    } else if (reply.len == 0) { /* The listener had no memory. */
+        transport_nng__pipe_cut(p);
+    } else if (trust_of(peer)->token_len > 0 || peer->base.transport->may_meet_earlier) {
+        peer->is_earlier = true;
+        trust_of(peer)->earlier_links += is_earlier_link(peer);
+        take_calls(peer, p);
+    } else {
+        refuse_listener(peer, p, "it runs a release before 0.7.0; upgrade it");
+    }
+}
+
+static void end_proof(struct nng_peer *peer, struct pipe *p, struct slice reply)
+{
+    assert(mutex_is_held(&peer->mutex));
+    const struct peer_secrets secrets = peer_trust_secrets(trust_of(peer), NULL);
+    struct peer_proof proof;
+    if (peer_proof_decode(reply, PEER_LISTENER, &proof) &&
+        peer_proof_check(&secrets, PEER_LISTENER, &peer->nonces, &proof).len > 0) {
+        take_calls(peer, p);
+    } else {
+        refuse_listener(peer, p, "give all processes the same --api-key or --cluster-secret");
+    }
+}
+
+/* After a change of the secrets, a new proof goes ahead of the next call. A connection that began
+ * without a secret has no nonces for one, and is made anew. */
+static void renew_proof(struct nng_peer *peer)
+{
+    assert(mutex_is_held(&peer->mutex));
+    if (!peer->connected || peer->is_earlier || peer->secrets_version == trust_of(peer)->version) {
+        return;
+    }
+    if (peer->has_nonces) {
+        send_proof(peer, peer->pipe);
+        return;
+    }
+    peer->connected = false;
+    peer->told = true;
+    peer->patient_until_ns = now_ns(peer) + TRANSPORT_PATIENCE_MS * NS_PER_MS;
+    transport_nng__pipe_cut(peer->pipe);
+}
+
+/* --- the handshake, and what a connection brings -------------------------------------------- */
 
 static struct handshake own_handshake(const struct nng_peer *peer)
 {
@@ -201,30 +357,13 @@ static struct handshake own_handshake(const struct nng_peer *peer)
     return own;
 }
 
-/* The handshake is the only request on its connection, so its id need not tell it from others. */
 static void begin_handshake(struct nng_peer *peer, struct pipe *p)
 {
     assert(mutex_is_held(&peer->mutex));
-    const struct nng_transport *t = transport_of(peer);
     const struct handshake own = own_handshake(peer);
-    const uint32_t id = __builtin_bswap32(ID_FIRST_BIT);
-    char ids[TRANSPORT_NNG_SECRET_LEN + PIPE_ID_LEN];
-    memcpy(ids, t->secret, t->secret_len);
-    memcpy(ids + t->secret_len, &id, sizeof(id));
-    struct buf frame;
-    buf_init(&frame, WIRE_MESSAGE_MAX);
-    struct parcel *parcel = handshake_encode(&frame, &own, false) == SHOAL_OK
-                                ? transport_nng__parcel_new(peer->url, ids,
-                                                            t->secret_len + PIPE_ID_LEN,
-                                                            buf_slice(&frame))
-                                : NULL;
-    buf_release(&frame);
-    peer->is_shaking = true;
-    if (parcel == NULL) {
-        transport_nng__pipe_cut(p);
-        return;
-    }
-    transport_nng__pipe_send(p, parcel);
+    SCOPED(buf_release) struct buf frame = buf_make(WIRE_MESSAGE_MAX);
+    peer->opening = OPENING_HANDSHAKE;
+    send_opening(peer, p, handshake_encode(&frame, &own, false), &frame);
 }
 
 static void end_handshake(struct nng_peer *peer, struct pipe *p, struct slice reply)
@@ -247,7 +386,7 @@ static void end_handshake(struct nng_peer *peer, struct pipe *p, struct slice re
         }
     }
     if (verdict == HANDSHAKE_ACCEPTED) {
-        take_calls(peer, p);
+        begin_challenge(peer, p);
         return;
     }
     if (verdict == HANDSHAKE_OTHER_CLUSTER && peer->wanted == 0 && !peer->is_mistaken) {
@@ -255,12 +394,22 @@ static void end_handshake(struct nng_peer *peer, struct pipe *p, struct slice re
             "a process of another cluster answers at this address; this one stays with its own",
             LOG_STR("url", peer->url));
     }
-    peer->is_mistaken = verdict != HANDSHAKE_STARTING;
-    if (peer->is_mistaken) {
-        peer->patient_until_ns = 0; /* The wanted process is not about to listen there. */
-        set_timer(peer, 0);
+    if (verdict != HANDSHAKE_STARTING) {
+        turn_away(peer, p);
+        return;
     }
+    peer->is_mistaken = false;
     transport_nng__pipe_cut(p);
+}
+
+static void go_on_opening(struct nng_peer *peer, struct pipe *p, struct slice reply)
+{
+    switch (peer->opening) {
+    case OPENING_HANDSHAKE: end_handshake(peer, p, reply); break;
+    case OPENING_CHALLENGE: end_challenge(peer, p, reply); break;
+    case OPENING_PROOF: end_proof(peer, p, reply); break;
+    case OPENING_NONE: break; /* It is a late answer, or that to a renewed proof. */
+    }
 }
 
 static void greeted(struct pipe *p)
@@ -271,7 +420,7 @@ static void greeted(struct pipe *p)
     if (t->shakes_hands || t->zone[0] != '\0' || peer->wanted_zone[0] != '\0') {
         begin_handshake(peer, p);
     } else {
-        take_calls(peer, p);
+        begin_challenge(peer, p);
     }
     mutex_unlock(&peer->mutex);
 }
@@ -281,7 +430,7 @@ static struct nng_call *call_of(const struct nng_peer *peer, const struct messag
 {
     assert(mutex_is_held(&peer->mutex));
     const struct slice ids = transport_nng__ids_of(m);
-    const size_t before = transport_of(peer)->secret_len;
+    const size_t before = trust_of(peer)->token_len;
     uint32_t id = 0;
     if (ids.len == before + sizeof(id)) {
         memcpy(&id, ids.data + before, sizeof(id));
@@ -313,8 +462,8 @@ static void take_reply(struct pipe *p, struct message *m)
     struct nng_call *call = call_of(peer, m);
     if (call != NULL) {
         end_call(peer, call, SHOAL_OK, &m->as.reply);
-    } else if (peer->is_shaking && peer->pipe == p) {
-        end_handshake(peer, p, transport_nng__frame_of(m));
+    } else if (peer->pipe == p) {
+        go_on_opening(peer, p, transport_nng__frame_of(m));
     }
     mutex_unlock(&peer->mutex);
     if (call == NULL) {
@@ -350,7 +499,7 @@ static void redial(struct nng_peer *peer)
 static void tell_failure(struct nng_peer *peer, const struct pipe *p)
 {
     assert(mutex_is_held(&peer->mutex));
-    if (peer->connected || peer->is_shaking || peer->closed || peer->told ||
+    if (peer->connected || peer->opening != OPENING_NONE || peer->closed || peer->told ||
         !transport_nng__has_scheme(peer->url, "tls+tcp://")) {
         return;
     }
@@ -372,7 +521,11 @@ static void over(struct pipe *p)
         peer->patient_until_ns = now + TRANSPORT_PATIENCE_MS * NS_PER_MS;
     }
     peer->connected = false;
-    peer->is_shaking = false;
+    peer->opening = OPENING_NONE;
+    trust_of(peer)->earlier_links -= is_earlier_link(peer);
+    peer->is_earlier = false;
+    peer->has_nonces = false;
+    peer->conn = NULL;
     peer->pipe = NULL;
     end_sent(peer);
     redial(peer);
@@ -406,7 +559,7 @@ static bool is_plain_tcp(const struct nng_peer *peer)
     return transport_nng__has_scheme(peer->url, "tcp://");
 }
 
-static enum shoal_err connect(struct nng_peer *peer, void *dialled)
+static enum shoal_err open_pipe(struct nng_peer *peer, void *dialled)
 {
     struct pipe *p = NULL;
     const struct pipe_link link = is_plain_tcp(peer) ? (struct pipe_link){ .conn = dialled }
@@ -419,6 +572,7 @@ static enum shoal_err connect(struct nng_peer *peer, void *dialled)
     mutex_lock(&peer->mutex);
     assert(peer->pipe == NULL);
     peer->pipe = p;
+    peer->conn = link.conn;
     peer->pipes_len++;
     mutex_unlock(&peer->mutex);
     transport_nng__pipe_start(p);
@@ -451,7 +605,7 @@ static void on_dialled(void *arg)
     mutex_unlock(&peer->mutex);
     if (rested) {
         dial_again(peer);
-    } else if (rv != 0 || connect(peer, nng_aio_get_output(peer->dial, 0)) != SHOAL_OK) {
+    } else if (rv != 0 || open_pipe(peer, nng_aio_get_output(peer->dial, 0)) != SHOAL_OK) {
         mutex_lock(&peer->mutex);
         redial(peer);
         mutex_unlock(&peer->mutex);
@@ -490,7 +644,9 @@ static enum shoal_err take_slot(struct nng_peer *peer, struct nng_call **out)
         call->id = (uint32_t)peer->calls_len;
         peer->calls[peer->calls_len++] = call;
     }
-    call->id = (call->id + TRANSPORT_CALLS_MAX) | ID_FIRST_BIT;
+    do {
+        call->id = (call->id + TRANSPORT_CALLS_MAX) | ID_FIRST_BIT;
+    } while (call->id == ID_OPENING);
     *out = call;
     return SHOAL_OK;
 }
@@ -500,9 +656,7 @@ enum shoal_err transport_nng__call(struct transport_peer *p, struct slice messag
 {
     struct nng_peer *peer = (struct nng_peer *)p;
     struct nng_call *call = NULL;
-    const struct nng_transport *t = transport_of(peer);
-    struct parcel *parcel = transport_nng__parcel_new(peer->url, NULL, t->secret_len + PIPE_ID_LEN,
-                                                      message);
+    struct parcel *parcel = parcel_new(peer, message);
     if (parcel == NULL) {
         return SHOAL_ENOMEM;
     }
@@ -513,9 +667,8 @@ enum shoal_err transport_nng__call(struct transport_peer *p, struct slice messag
         mem_free(parcel);
         return rc;
     }
-    const uint32_t id = __builtin_bswap32(call->id);
-    memcpy(transport_nng__parcel_ids(parcel), t->secret, t->secret_len);
-    memcpy(transport_nng__parcel_ids(parcel) + t->secret_len, &id, sizeof(id));
+    renew_proof(peer);
+    put_ids(peer, parcel, call->id);
     struct pipe *pipe = peer->connected ? peer->pipe : NULL;
     call->under_way = true;
     call->answered = false;

@@ -161,6 +161,11 @@ void *transport_nng__pipe_owner(const struct pipe *p)
     return p->owner;
 }
 
+struct peer_standing *transport_nng__pipe_standing(struct pipe *p)
+{
+    return &p->standing;
+}
+
 int transport_nng__pipe_failure(const struct pipe *p)
 {
     return p->failure;
@@ -346,6 +351,9 @@ static enum pipe_reading hand_over(struct pipe *p, size_t len)
     }
     m->len = len - p->prefix_len;
     p->in = rest;
+    if (p->ops->screen != NULL) {
+        p->ops->screen(p, m);
+    }
     if (p->ops->takes_quickly && p->link.conn != NULL) {
         p->ops->take(p, m);
         return READING_GOES_ON;

@@ -46,6 +46,8 @@ struct pipe_ops {
     /* Whether the message may be taken; if not, transport_nng__pipe_resume asks again. Nothing is
      * read behind it before this returns, so `over` comes later; it may come before `take`. */
     bool (*admit)(struct pipe *p, const struct message *m);
+    /* Sees each admitted message before the next one is read. May be NULL. */
+    void (*screen)(struct pipe *p, struct message *m);
     /* The message is the owner's now. The thread may be kept: the pipe is read on by another. */
     void (*take)(struct pipe *p, struct message *m);
     /* Nothing is taken any more. */
@@ -75,6 +77,8 @@ void transport_nng__pipe_cut(struct pipe *p);
 void transport_nng__pipe_hold(struct pipe *p);
 void transport_nng__pipe_release(struct pipe *p); /* the last one frees it */
 void *transport_nng__pipe_owner(const struct pipe *p);
+/* Returns a place that the pipe keeps for a listener. It begins zeroed. */
+struct peer_standing *transport_nng__pipe_standing(struct pipe *p);
 /* Notes the zone of the other side, which has claimed one in its handshake. Its certificate counts
  * before its word. Only the first call has an effect. */
 void transport_nng__pipe_take_zone(struct pipe *p, const char *claimed);

@@ -47,6 +47,7 @@ struct pipe {
     bool greeted;
     int failure;
     struct message *in;
+    struct peer_standing standing;
 
     struct mutex mutex;
     /* guarded by mutex; the first belongs to who sends */

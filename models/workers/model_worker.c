@@ -248,7 +248,7 @@ static void on_request(void *arg, struct transport_exchange *x, struct slice mes
         transport_answer(x, message);
         return;
     }
-    if (x->is_stranger) {
+    if (x->is_client) {
         refuse(x, SHOAL_EDENIED, "only processes of the cluster may ask a generator");
         return;
     }

@@ -20,6 +20,7 @@ x-environment: &environment
   SHOALD_TLS_KEY: /tls/tls.key
   SHOALD_TLS_CA: /tls/tls.crt
   SHOALD_API_KEY: # as it is where `docker compose` runs
+  SHOALC_KEY: ${SHOALD_API_KEY:-} # for `docker compose exec a shoal status`
   SHOALC_URL: shoal://localhost:6334?ca=/tls/tls.crt&cert=/tls/tls.crt&key=/tls/tls.key
 
 services:

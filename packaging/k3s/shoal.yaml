@@ -9,7 +9,7 @@
 #
 # Pod shoal-0 begins the cluster once the first three pods answer and none has been in one. A pod
 # that moves keeps its name and its data; one that loses its volume is refilled, shoal-0 too. The
-# pods talk by TLS, and let in only who has their certificate.
+# pods talk by TLS, and let in only who has their certificate and the key.
 apiVersion: v1
 kind: Service
 metadata:
@@ -114,6 +114,11 @@ spec:
                   name: shoal
                   key: api-key
             # For `kubectl exec shoal-0 -- shoal status`.
+            - name: SHOALC_KEY
+              valueFrom:
+                secretKeyRef:
+                  name: shoal
+                  key: api-key
             - name: SHOALC_URL
               value: shoal://localhost:6334?ca=/tls/tls.crt&cert=/tls/tls.crt&key=/tls/tls.key
             # Requests are served for so long after the pod was taken from its services.

@@ -64,6 +64,11 @@ spec:
               value: /tls/tls.key
             - name: SHOALD_TLS_CA
               value: /tls/tls.crt
+            - name: SHOALD_API_KEY
+              valueFrom:
+                secretKeyRef:
+                  name: shoal
+                  key: api-key
           ports:
             - name: nng
               containerPort: 6334

@@ -148,6 +148,7 @@ enum shoal_err process_start_generator(struct process *p, const char *program, s
         .name = name,
         /* Over TLS by the name that the certificate has. */
         .join = o->tls_ca != NULL && o->advertise != NULL ? o->advertise : front_nng_url(p->front),
+        .secrets = &p->secrets,
         .clock = p->clock,
     };
     /* At the lent socket the child's connection would count as a client's, for ever. */

@@ -38,5 +38,6 @@ enum shoal_err worker_child_start(const struct worker_child_config *config, stru
         argv[n++] = o->tls_ca;
     }
     argv[n] = NULL;
-    return child_start("generator", CHILD_SELF, argv, config->clock, out, why);
+    return child_start("generator", CHILD_SELF, argv, peer_secrets_bytes(config->secrets),
+                       config->clock, out, why);
 }

@@ -6,12 +6,14 @@
 
 #include "server/process/child.h"
 #include "server/process/options.h"
+#include "wire/peer_proof.h"
 
 struct worker_child_config {
     const struct options *options;
     const char *program; /* argv[0] */
     const char *name;
     const char *join; /* the address at which the worker reaches its server */
+    const struct peer_secrets *secrets;
     const struct clock *clock;
 };
 

@@ -4,6 +4,8 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "server/catalog/catalog_map.h"
+#include "server/catalog/catalog_tenants.h"
+#include "server/catalog/cluster_version.h"
 #include "server/directory/directory_private.h"
 
 #include <assert.h>
@@ -28,12 +30,51 @@ static void belong_to(struct directory *d, uint64_t cluster)
     }
 }
 
+/* Returns whether a process beside this one has a shard or the catalog. */
+static bool has_other_member(const struct directory *d, const struct catalog_map *m)
+{
+    const struct catalog_node home = { .identity = m->group.home_identity };
+    for (size_t i = 0; i < m->nodes_len; i++) {
+        if (!directory_is_self(d, &m->nodes[i])) {
+            return true;
+        }
+    }
+    return catalog_shard_on(&m->group.seats, 0) != NULL && !directory_is_self(d, &home);
+}
+
+static bool has_tenant_key(const struct catalog_map *m)
+{
+    for (size_t i = 0; i < m->tenants_len; i++) {
+        if (m->tenants[i]->keys_len > 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Mutex held. Tells whom the map lets in. */
+static void set_admission(struct directory *d, const struct catalog_map *m)
+{
+    struct transport *t = d->config.transport;
+    d->has_tenant_keys = has_tenant_key(m);
+    if (t != NULL) {
+        t->bars_other_machines = d->has_tenant_keys;
+        t->may_meet_earlier = m->cluster_version < CLUSTER_0_7 && has_other_member(d, m);
+    }
+}
+
+bool directory_has_tenant_keys(struct directory *d)
+{
+    return d->has_tenant_keys;
+}
+
 /* Mutex held. Takes over the reference. */
 static void take_map(struct directory *d, struct catalog_map *m)
 {
     assert(mutex_is_held(&d->mutex));
     catalog_map_unref(d->map);
     d->map = m;
+    set_admission(d, m);
     if (m->cluster != 0) {
         belong_to(d, m->cluster);
     }

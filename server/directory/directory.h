@@ -106,6 +106,8 @@ SHOAL_MUST_CHECK enum shoal_err directory_rpc_node(struct directory *d,
                                                    const struct catalog_node *n, void *own,
                                                    struct rpc_call *call, struct errbuf *why);
 
+/* Returns whether a tenant of the present map has a key. Takes no lock. */
+bool directory_has_tenant_keys(struct directory *d);
 /* Returns the id of this process's cluster, or 0 while that is not known. */
 uint64_t directory_cluster(struct directory *d);
 /* Returns whether the node is this process. */

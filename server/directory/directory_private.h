@@ -92,6 +92,7 @@ struct directory {
     atomic_bool is_sole;     /* the only copy is here, so the map is always current */
     atomic_bool is_answered; /* The catalog has lately answered when it was asked. */
     atomic_bool has_sick;    /* The disk of some process may be sick. */
+    atomic_bool has_tenant_keys;
     struct mutex file_mutex; /* held while the last map is written */
     struct mutex mutex;
     struct cond changed;

@@ -5,6 +5,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/old_glibc.h"
+#include "base/thread.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -13,7 +14,9 @@
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <sys/prctl.h>
+#include <sys/stat.h>
 #include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -25,6 +28,8 @@
 #define LOOK_MS 50
 /* Room for an address in a socket's path (sun_path, unix(7)). */
 #define IPC_PATH_MAX 100
+/* The note is a file in memory, and the child's standard input. It is known by these seals. */
+#define NOTE_SEALS (F_SEAL_SHRINK | F_SEAL_GROW | F_SEAL_SEAL)
 
 struct child {
     const struct clock *clock;
@@ -34,6 +39,9 @@ struct child {
     struct job job;
     uint64_t pause_ms; /* before the next start */
     int wake[2]; /* a byte written to wake[1] ends the watching */
+    int note_fd;
+    struct mutex mutex;
+    pid_t pid; /* guarded by mutex; 0: no child runs */
 };
 
 /* Waits for the child's end or a wish to stop. True when the wish came first. */
@@ -56,9 +64,12 @@ static pid_t spawn(const struct child *c)
         return pid;
     }
     /* Between fork and exec only what a signal handler might call. */
-    sigset_t none;
-    sigemptyset(&none);
-    (void)sigprocmask(SIG_SETMASK, &none, NULL);
+    sigset_t blocked;
+    sigemptyset(&blocked);
+    sigaddset(&blocked, SIGHUP);
+    (void)sigprocmask(SIG_SETMASK, &blocked, NULL);
+    (void)dup2(c->note_fd, STDIN_FILENO);
+    (void)fcntl(STDIN_FILENO, F_SETFD, 0); /* dup2 does nothing if the note was there already. */
     (void)setpgid(0, 0);
     (void)prctl(PR_SET_PDEATHSIG, SIGKILL);
     (void)dup2(open("/dev/null", O_WRONLY), STDOUT_FILENO); /* ours says when *we* are ready */
@@ -107,9 +118,12 @@ static void reap(const struct child *c, pid_t pid, bool wanted)
 }
 
 /* One life of the child. True when it was asked to end. */
-static bool live(const struct child *c)
+static bool live(struct child *c)
 {
-    pid_t pid = spawn(c);
+    mutex_lock(&c->mutex); /* A child that may have read an older note must get the signal. */
+    const pid_t pid = spawn(c);
+    c->pid = pid < 0 ? 0 : pid;
+    mutex_unlock(&c->mutex);
     if (pid < 0) {
         struct errbuf why;
         enum shoal_err rc = err_errno(&why, errno, "fork");
@@ -124,6 +138,9 @@ static bool live(const struct child *c)
     if (wanted) {
         end(pid, pid_fd);
     }
+    mutex_lock(&c->mutex);
+    c->pid = 0;
+    mutex_unlock(&c->mutex);
     reap(c, pid, wanted);
     if (pid_fd >= 0) {
         close(pid_fd);
@@ -150,10 +167,41 @@ static enum shoal_err keep_alive(void *arg, struct errbuf *why)
     return SHOAL_OK;
 }
 
+enum shoal_err child_set_note(struct child *c, struct slice note, struct errbuf *why)
+{
+    SCOPED_LOCK(&c->mutex);
+    if (pwrite(c->note_fd, note.data, note.len, 0) != (ssize_t)note.len) {
+        return err_errno(why, errno, "cannot write the note for a child process");
+    }
+    if (c->pid != 0) {
+        (void)kill(c->pid, SIGHUP); /* It is not reaped yet. */
+    }
+    return SHOAL_OK;
+}
+
+bool child_read_note(void *out, size_t len)
+{
+    struct stat status;
+    const int seals = fcntl(STDIN_FILENO, F_GET_SEALS);
+    return seals >= 0 && (seals & NOTE_SEALS) == NOTE_SEALS && fstat(STDIN_FILENO, &status) == 0 &&
+           status.st_size == (off_t)len && pread(STDIN_FILENO, out, len, 0) == (ssize_t)len;
+}
+
+static enum shoal_err open_note(struct child *c, struct slice note, struct errbuf *why)
+{
+    c->note_fd = memfd_create("note", MFD_CLOEXEC | MFD_ALLOW_SEALING);
+    if (c->note_fd < 0 || ftruncate(c->note_fd, (off_t)note.len) != 0 ||
+        fcntl(c->note_fd, F_ADD_SEALS, NOTE_SEALS) != 0) {
+        return err_errno(why, errno, "cannot make the note for a child process");
+    }
+    return child_set_note(c, note, why);
+}
+
 SCOPE_POINTER(struct child, child_stop);
 
 enum shoal_err child_start(const char *name, const char *program, const char *const *argv,
-                           const struct clock *clock, struct child **out, struct errbuf *why)
+                           struct slice note, const struct clock *clock, struct child **out,
+                           struct errbuf *why)
 {
     *out = NULL;
     SCOPED(child_stop) struct child *c = mem_calloc(1, sizeof(*c));
@@ -161,7 +209,9 @@ enum shoal_err child_start(const char *name, const char *program, const char *co
     c->clock = clock;
     snprintf(c->name, sizeof(c->name), "%s", name);
     snprintf(c->program, sizeof(c->program), "%s", program);
-    c->wake[0] = c->wake[1] = -1;
+    c->wake[0] = c->wake[1] = c->note_fd = -1;
+    mutex_init(&c->mutex);
+    TRY(open_note(c, note, why));
     for (size_t i = 0; argv[i] != NULL; i++) {
         assert(i < CHILD_ARGS_MAX);
         c->argv[i] = mem_strdup(argv[i]);
@@ -194,6 +244,10 @@ void child_stop(struct child *c)
         close(c->wake[0]);
         close(c->wake[1]);
     }
+    if (c->note_fd >= 0) {
+        close(c->note_fd);
+    }
+    mutex_release(&c->mutex);
     mem_free(c);
 }
 

@@ -25,40 +25,24 @@ static bool admits_anybody(const struct options *o)
     return o->api_key == NULL && o->read_only_api_key == NULL && o->oidc_issuer == NULL;
 }
 
-static void tell_nng(const struct options *o, const char *nng)
+static void tell_nng(const struct options *o, bool has_secret, const char *nng)
 {
-    const bool has_secret = o->cluster_secret != NULL;
-    const bool has_key = o->api_key != NULL || o->read_only_api_key != NULL;
-    if (o->tls_ca != NULL) {
-        return;
-    }
-    /* The file of an ipc:// address is its owner's alone. */
-    if (has_key && !has_secret && o->roles != MODEL_WORKER && strncmp(nng, "ipc://", 6) != 0) {
-        log_warn(exposure_is_local(nng)
-                     ? "the API key does not guard the NNG port: every user of this machine can "
-                       "read, change and delete all there without it; set --cluster-secret"
-                     : "OPEN PORT: the API key does not guard the NNG port: whoever reaches it can "
-                       "read, change and delete all without it; set --cluster-secret or --tls-ca",
-                 LOG_STR("nng", nng));
-        return;
-    }
-    if (exposure_is_local(nng)) {
+    if (o->tls_ca != NULL || exposure_is_local(nng)) {
         return;
     }
     if (o->roles == MODEL_WORKER && !has_secret) {
-        log_warn("OPEN PORT: whoever reaches it can use the models; set --tls-ca or "
-                 "--cluster-secret, or let only machines that you trust reach it",
+        log_warn("OPEN PORT: whoever reaches it can use the models; set --api-key",
                  LOG_STR("nng", nng));
-    } else if (o->roles != MODEL_WORKER && (!has_secret || admits_anybody(o))) {
-        log_warn("OPEN PORT: whoever reaches it can read, change and delete all; set --tls-ca, or "
-                 "--cluster-secret and --api-key, or let only machines that you trust reach it",
+    } else if (o->roles != MODEL_WORKER && admits_anybody(o) &&
+               (!has_secret || (o->roles & ROLE_GATEWAY) != 0)) {
+        log_warn("OPEN PORT: whoever reaches it can read, change and delete all; set --api-key",
                  LOG_STR("nng", nng));
     }
 }
 
-void exposure_tell(const struct options *o, const char *http, const char *nng)
+void exposure_tell(const struct options *o, bool has_secret, const char *http, const char *nng)
 {
-    tell_nng(o, nng);
+    tell_nng(o, has_secret, nng);
     if (strcmp(http, "off") == 0) {
         return;
     }

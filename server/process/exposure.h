@@ -10,7 +10,7 @@ bool exposure_is_local(const char *address);
  * secret, since clients have certificates too, and TLS wherever the secret would cross a network.
  */
 bool exposure_has_authenticated_links(const struct options *o);
-/* Warns. `http` is "off" without an HTTP API. */
-void exposure_tell(const struct options *o, const char *http, const char *nng);
+/* Warns. `has_secret`: as peer_setup.h has chosen. `http` is "off" without an HTTP API. */
+void exposure_tell(const struct options *o, bool has_secret, const char *http, const char *nng);
 
 #endif

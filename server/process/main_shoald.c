@@ -6,7 +6,6 @@
 #include "base/mem.h"
 #include "server/crash_mark.h"
 #include "server/process/descriptors.h"
-#include "server/process/oidc_setup.h"
 #include "server/process/options.h"
 #include "server/process/process.h"
 #include "server/process/signals.h"
@@ -115,7 +114,8 @@ static void tell_ready(const struct process *p, uint64_t after_ms)
 /* `name` is that of an option with another value than at the start. */
 static void tell_changed(const char *name)
 {
-    static const char *const taken[] = { "api-key", "read-only-api-key", "log-level" };
+    static const char *const taken[] = { "api-key", "previous-api-key", "read-only-api-key",
+                                         "log-level" };
     for (size_t i = 0; i < sizeof(taken) / sizeof(taken[0]); i++) {
         if (strcmp(name, taken[i]) == 0) {
             return;
@@ -255,10 +255,6 @@ int main(int argc, char **argv)
     struct errbuf why = { 0 };
     mem_return_large();
     enum shoal_err rc = options_read(argc, argv, environ, &o, &why);
-    if (rc == SHOAL_OK && oidc_setup_draw_secret(&o)) {
-        options_release(&o);
-        rc = options_read(argc, argv, environ, &o, &why);
-    }
     if (rc != SHOAL_OK) {
         return fail(EXIT_OPTIONS, rc, &why);
     }

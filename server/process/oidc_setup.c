@@ -1,24 +1,6 @@
 #include "server/process/oidc_setup.h"
 
-#include "base/digest.h"
 #include "base/log.h"
-#include "base/rand.h"
-#include "server/process/exposure.h"
-
-#include <stdlib.h>
-
-bool oidc_setup_draw_secret(const struct options *o)
-{
-    uint8_t bytes[DIGEST_LEN];
-    char secret[DIGEST_HEX_LEN + 1];
-    if (o->oidc_issuer == NULL || o->cluster_secret != NULL || o->tls_ca != NULL ||
-        o->join != NULL || !exposure_is_local(o->nng)) {
-        return false;
-    }
-    rand_system()->fill(rand_system()->arg, bytes, sizeof(bytes));
-    digest_of(bytes, sizeof(bytes), secret);
-    return setenv("SHOALD_CLUSTER_SECRET", secret, 1) == 0;
-}
 
 /* Returns what is wrong with the options, or NULL. */
 static const char *find_mistake(const struct oidc_config *c)
@@ -73,11 +55,6 @@ enum shoal_err oidc_setup(const struct options *o, const struct clock *clock,
     const char *mistake = find_mistake(&c);
     if (mistake != NULL) {
         return err_set(why, SHOAL_EINVAL, "%s", mistake);
-    }
-    if (o->cluster_secret == NULL && o->tls_ca == NULL) {
-        return err_set(why, SHOAL_EINVAL,
-                       "--oidc-issuer would leave the NNG port open; give all processes of the "
-                       "cluster a --cluster-secret or --tls-ca");
     }
     const struct slice limits = slice_from_str(config_string(o->config, "oidc-limits"));
     if (limit_rules_parse(limits, &c.limits, why) != SHOAL_OK) {

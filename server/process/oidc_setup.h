@@ -5,10 +5,6 @@
 #include "server/auth/oidc.h"
 #include "server/process/options.h"
 
-/* Without a cluster secret the NNG port trusts everybody. So a lone server with an issuer draws a
- * secret into its environment. Returns true if it has, and the options must be read again. Call it
- * before any thread starts. */
-bool oidc_setup_draw_secret(const struct options *o);
 /* *out stays NULL without --oidc-issuer or the role gateway. The options outlive the issuer. The
  * errors are those of oidc_new. */
 SHOAL_MUST_CHECK enum shoal_err oidc_setup(const struct options *o, const struct clock *clock,

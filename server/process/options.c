@@ -7,7 +7,6 @@
 #include "server/front/http/http_origin.h"
 #include "server/module.h"
 #include "server/process/options_table.h"
-#include "wire/transport.h"
 
 #include <assert.h>
 #include <stdio.h>
@@ -16,6 +15,7 @@
 
 #define SLOTS_MIN 8U
 
+#define CLUSTER_SECRET_MIN 16
 #define HELP_MAX (64u << 10)
 
 /* In the order of their bits. */
@@ -81,16 +81,19 @@ static const char *unless_off(const char *value)
 
 static enum shoal_err check_keys(const struct options *o, struct errbuf *why)
 {
-    const char *keys[] = { o->api_key, o->read_only_api_key };
-    for (size_t i = 0; i < 2; i++) {
+    const char *keys[] = { o->api_key, o->previous_api_key, o->read_only_api_key };
+    for (size_t i = 0; i < sizeof(keys) / sizeof(keys[0]); i++) {
         if (keys[i] != NULL && (keys[i][0] == '\0' || strpbrk(keys[i], " \t\r\n") != NULL)) {
             return err_set(why, SHOAL_EINVAL,
                            "an API key is empty or holds white space, which no header can carry");
         }
     }
-    if (o->cluster_secret != NULL && strlen(o->cluster_secret) < TRANSPORT_SECRET_MIN) {
+    if (o->previous_api_key != NULL && o->api_key == NULL) {
+        return err_set(why, SHOAL_EINVAL, "--previous-api-key needs --api-key");
+    }
+    if (o->cluster_secret != NULL && strlen(o->cluster_secret) < CLUSTER_SECRET_MIN) {
         return err_set(why, SHOAL_EINVAL, "--cluster-secret: give at least %d characters",
-                       TRANSPORT_SECRET_MIN);
+                       CLUSTER_SECRET_MIN);
     }
     if (o->sleep_after_ms > 0 && o->backup_to == NULL) {
         return err_set(why, SHOAL_EINVAL, "--sleep-after needs a store: give --backup-to");
@@ -240,6 +243,7 @@ static void take(struct options *o)
     o->exit_after_ms = config_u64(c, "exit-after");
     o->drain_ms = config_u64(c, "drain");
     o->api_key = config_string(c, "api-key");
+    o->previous_api_key = config_string(c, "previous-api-key");
     o->read_only_api_key = config_string(c, "read-only-api-key");
     o->oidc_issuer = config_string(c, "oidc-issuer");
     o->head_bytes_max = o->oidc_issuer != NULL && !config_is_set(c, "header-max")

@@ -47,6 +47,7 @@ struct options {
     uint64_t drain_ms;
     uint64_t exit_after_ms;        /* 0: never */
     const char *api_key;           /* NULL: everything is open */
+    const char *previous_api_key;  /* NULL: none */
     const char *read_only_api_key; /* NULL: none */
     const char *oidc_issuer;       /* NULL: none; oidc_setup.c reads the other options for it */
     const char *tls_cert;          /* NULL: no TLS, as is tls_key */
@@ -54,7 +55,7 @@ struct options {
     const char *backup_zone;    /* NULL: none */
     const char *zone;           /* NULL: as the certificate says, or none */
     const char *tls_ca;         /* NULL: none on the NNG port */
-    const char *cluster_secret; /* NULL: who reaches the NNG port is trusted */
+    const char *cluster_secret; /* NULL: none; peer_setup.h says what stands in for it */
     const char *limits;         /* NULL: none */
     const char *limits_store;   /* NULL: this process, or those of its cluster */
     const char *audit_log;      /* NULL: none */

@@ -116,13 +116,13 @@ static const struct config_option rows[] = {
       .value = "[true|false]",
       .section = "Network",
       .help = "true lets web pages of any origin use the HTTP API; false keeps pages of other "
-              "origins from reading its replies. The default is like true, except that a loopback "
-              "port without a key refuses any Origin or Host other than this machine." },
+              "origins from reading its replies. The default is like true, except that a port "
+              "without a key refuses any Origin other than this machine." },
     { .key = "allow-hosts",
       .kind = CONFIG_STRING,
       .value = "LIST",
       .section = "Network",
-      .help = "Hosts that a loopback port without a key accepts as Origin and Host besides this "
+      .help = "Hosts that a port without a key accepts as Origin and Host besides this "
               "machine, as in app.example.com,*.example.org: your pages, or a proxy's name." },
     { .key = "drain",
       .kind = CONFIG_DURATION_MS,
@@ -143,10 +143,16 @@ static const struct config_option rows[] = {
       .kind = CONFIG_STRING,
       .value = "KEY",
       .section = "Access",
-      .help =
-          "HTTP requests need this key, in the header `api-key` or as `Authorization: Bearer KEY`; "
-          "/, /healthz, /livez and /readyz stay open. Prefer SHOALD_API_KEY or the config file to "
-          "the command line. The --nng port needs it if --cluster-secret is set." },
+      .help = "Requests on every port need this key, over HTTP in the header `api-key` or as "
+              "`Authorization: Bearer KEY`; /, /healthz, /livez and /readyz stay open. Give every "
+              "process of a cluster the same. Prefer SHOALD_API_KEY or the config file to the "
+              "command line." },
+    { .key = "previous-api-key",
+      .kind = CONFIG_STRING,
+      .value = "KEY",
+      .section = "Access",
+      .help = "While the API key of a cluster is rotated: the key that other processes may still "
+              "have. Clients cannot use it." },
     { .key = "read-only-api-key",
       .kind = CONFIG_STRING,
       .value = "KEY",
@@ -156,10 +162,9 @@ static const struct config_option rows[] = {
       .kind = CONFIG_STRING,
       .value = "TEXT",
       .section = "Access",
-      .help = "The shared secret that authenticates the processes of a cluster, at least 16 "
-              "characters. A peer on the --nng port that lacks it can only send client requests, "
-              "which need a key as over HTTP. Prefer SHOALD_CLUSTER_SECRET or the config file to "
-              "the command line." },
+      .help = "A secret of at least 16 characters by which the processes of a cluster know each "
+              "other, in the place of the API key. Prefer SHOALD_CLUSTER_SECRET or the config file "
+              "to the command line." },
     { .key = "tls-cert",
       .kind = CONFIG_STRING,
       .value = "FILE",

@@ -42,6 +42,7 @@
 #include "server/process/child.h"
 #include "server/process/exposure.h"
 #include "server/process/own_zone.h"
+#include "server/process/peer_setup.h"
 #include "server/process/process_private.h"
 #include "server/process/supervisor.h"
 #include "server/service/service.h"
@@ -72,9 +73,7 @@ static enum shoal_err open_common(struct process *p, struct errbuf *why)
     memory_budget_set(o->request_memory_bytes);
     TRY(metrics_new(&p->metrics));
     TRY(transport_nng_new((unsigned)o->threads / 2, p->clock, &p->transport, why));
-    if (o->cluster_secret != NULL) {
-        transport_nng_set_secret(p->transport, slice_from_str(o->cluster_secret));
-    }
+    TRY(peer_setup_start(p, why));
     TRY(load_tls(p, why));
     return own_zone_set(o, p->transport, why);
 }
@@ -114,7 +113,7 @@ enum shoal_err process_open(const struct options *options, const char *program,
         .name = "certificates", .run = process__check_expiry, .arg = p, .every_ms = 3600000
     };
     TRY(options->tls_cert == NULL ? SHOAL_OK : job_start(&p->expiry, why));
-    exposure_tell(options, process_http(p), process_nng(p));
+    exposure_tell(options, p->secrets.len > 0, process_http(p), process_nng(p));
     *out = TAKE(p);
     return SHOAL_OK;
 }
@@ -172,6 +171,7 @@ void process_finish_erasing(struct process *p)
 
 void process_reload(struct process *p, const struct options *options)
 {
+    peer_setup_reload(p, options);
     if (p->rest != NULL) {
         service_set_keys(p->service,
                          (struct operator_keys){ .full = options->api_key,

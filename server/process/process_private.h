@@ -4,6 +4,7 @@
 
 #include "base/job.h"
 #include "server/process/process.h"
+#include "wire/peer_proof.h"
 
 struct process {
     const struct options *options;
@@ -11,6 +12,7 @@ struct process {
     struct activation *activation; /* NULL: no service manager has lent sockets */
     struct metrics *metrics;
     struct transport *transport;
+    struct peer_secrets secrets; /* as the transport has them */
     struct transport *breaker; /* over it: for calls to processes that may be silent */
     struct peers *peers;
     void *module; /* the state of server/module.h */

@@ -67,6 +67,10 @@ enum shoal_err signals_take(unsigned stop_seconds, struct errbuf *why)
     (void)sigaction(SIGALRM, &action, NULL);
     action.sa_handler = on_reload;
     (void)sigaction(SIGHUP, &action, NULL);
+    sigset_t reload; /* A child process begins with it blocked (child.h). */
+    sigemptyset(&reload);
+    sigaddset(&reload, SIGHUP);
+    (void)pthread_sigmask(SIG_UNBLOCK, &reload, NULL);
     (void)signal(SIGPIPE, SIG_IGN); /* a peer that went away shows at the write */
     (void)signal(SIGXFSZ, SIG_IGN); /* so does a file that may grow no further (ulimit -f) */
     return SHOAL_OK;

@@ -19,7 +19,7 @@ STRICT = {"strict_mode_config": {"require_tenant_filter": True}}
 
 
 def send(server: Shoald, op: str, argument: dict[str, Any]) -> Any:
-    with contextlib.closing(wire.Requester(server.nng, 60)) as peer:
+    with contextlib.closing(wire.as_process(server, 60)) as peer:
         return peer.ask(wire.frame(wire.KINDS["call"], [op, json.dumps(argument)]))
 
 

@@ -212,6 +212,18 @@ def test_a_person_has_a_tenant_and_a_budget(issuer: Issuer, tmp_path: pathlib.Pa
         assert server.ok("GET", f"{METADATA}/mcp")["resource"] == "https://shoal.example.com/mcp"
 
 
+def test_a_person_without_a_tenant_reads_no_tenant(issuer: Issuer, tmp_path: pathlib.Path) -> None:
+    args = [*issuer.args, "--api-key", KEY, "--oidc-grant=read a",
+            "--oidc-grant=write a all-points if sub=auditor"]
+    points = [{"id": 1, "vector": [1]}, {"id": 2, "vector": [1], "payload": {"tenant": "north"}}]
+    with Shoald(tmp_path / "data", args=args) as server:
+        until(lambda: state_of(server)["keys"])
+        ok(server, KEY, "PUT", "/collections/a", VECTORS)
+        ok(server, KEY, "PUT", "/collections/a/points?wait=true", {"points": points})
+        assert [ok(server, issuer.token(sub=name), "POST", "/collections/a/points/count", {})
+                for name in ("ada", "auditor")] == [{"count": 1}, {"count": 2}]
+
+
 def test_a_cluster_takes_tokens_beside_its_own_jwts(issuer: Issuer, tmp_path: pathlib.Path) -> None:
     text = issuer.keys[0].sign({}, alg="HS256").rpartition(".")[0]
     own = f"{text}.{b64(hmac.digest(KEY.encode(), text.encode(), 'sha256'))}"
@@ -331,7 +343,7 @@ def test_wrong_options_are_refused(server: Shoald, issuer: Issuer, tmp_path: pat
     for args, words in [
             (issuer.args[:2], "needs both"), (["--oidc-grant=read *"], "needs both"),
             *((["--oidc-issuer", url, "--oidc-audience=a"], "give an HTTPS") for url in plain),
-            ([*issuer.args, "--roles=gateway", "--join", server.nng], "NNG port open"),
+            ([*issuer.args, "--roles=gateway", "--join", server.nng], "cannot know each other"),
             ([*issuer.args, "--oidc-client-secret=s"], "needs --oidc-client-id"),
             ([*issuer.args, "--oidc-trust=1m"], "at least twice"),
             ([*issuer.args, "--oidc-tenant-claim=t", "--oidc-grant=manage a"], "all-points"),

@@ -36,7 +36,7 @@ def shoal(tmp_path: pathlib.Path, monkeypatch: pytest.MonkeyPatch) -> Any:
     return shoal
 
 
-@pytest.fixture(params=["directory", "shared", "http", "nng", "nng without a key"])
+@pytest.fixture(params=["directory", "shared", "http", "nng"])
 def db(request: pytest.FixtureRequest, shoal: Any, tmp_path: pathlib.Path) -> Iterator[Any]:
     with Provider() as provider:
         models = f"{provider.url},embedder=word-embed"
@@ -48,7 +48,7 @@ def db(request: pytest.FixtureRequest, shoal: Any, tmp_path: pathlib.Path) -> It
         with Shoald(tmp_path / "data", args=["--api-key", "key", "--provider", models]) as server:
             url = (f"http://{server.http}" if request.param == "http"
                    else server.nng.replace("tcp", "shoal"))
-            with shoal.open(url, api_key=None if "without" in request.param else "key") as opened:
+            with shoal.open(url, api_key="key") as opened:
                 yield opened
 
 

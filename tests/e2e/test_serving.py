@@ -90,7 +90,7 @@ def test_a_chat_beyond_the_context_is_refused(server):
 
 def over_nng(server, path, body):
     with contextlib.closing(wire.Requester(server.nng, scaled(120))) as connection:
-        fields = [f"POST {path}", json.dumps(body)]
+        fields = [f"POST {path}", json.dumps(body), "", KEY]
         return connection.ask(wire.frame(wire.KINDS["call"], fields, timeout_ms=scaled(120_000)))[0]
 
 

@@ -114,8 +114,7 @@ def test_new_certificates_are_taken_without_a_restart(tmp_path, trusting):
 
 @pytest.mark.parametrize(("given", "said"), [
     ([], ["nng=tcp://0.0.0.0", "http=0.0.0.0"]),
-    (["--api-key", "k", "--tls-cert", FILES / "node.pem", "--tls-key", FILES / "node.key"],
-     ["nng=tcp://0.0.0.0"]),
+    (["--api-key", "k", "--tls-cert", FILES / "node.pem", "--tls-key", FILES / "node.key"], []),
     (["--api-key", "k", *options("node")], []),
     (["--read-only-api-key", "k", *options("node")], []),
     (["--api-key", "k", *options("node"), "--http", "http://0.0.0.0:0"], []),
@@ -159,12 +158,3 @@ def test_clients_shake_hands_at_once_with_an_rsa_key(tmp_path):
     with (Shoald(tmp_path / "a", args=given) as server,
           concurrent.futures.ThreadPoolExecutor(8) as clients):
         list(clients.map(shake, [server.nng] * 150 + [server.http] * 30))
-
-
-@pytest.mark.parametrize(("given", "times"), [
-    (["--api-key", "k"], 1), (["--read-only-api-key", "k"], 1), ([], 0),
-    (["--api-key", "k", "--cluster-secret", "sixteen characters"], 0),
-])
-def test_a_key_that_leaves_the_nng_port_open_is_told_at_the_start(tmp_path, given, times):
-    with Shoald(tmp_path / "a", args=given) as server:
-        assert server.times_logged("the API key does not guard the NNG port") == times

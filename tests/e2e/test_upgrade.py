@@ -22,6 +22,7 @@ from typing import Any
 
 import numpy as np
 import pytest
+import test_peers as peers
 import test_word_segments as words
 from disk import contents
 from machines import until
@@ -292,6 +293,53 @@ def test_three_processes_with_a_secret_are_killed_and_upgraded_from_the_first(
         tmp_path: Path) -> None:
     with earlier_cluster(tmp_path, 3, "--cluster-secret", "a secret of the test") as cluster:
         upgrade(cluster, "abc", Shoald.kill)
+
+
+@needs_earlier
+@pytest.mark.parametrize("order", [(0,), (0, 1), (1, 0), (0, 1, 2), (2, 1, 0)], ids=str)
+def test_an_api_key_closes_the_port_when_the_last_node_is_upgraded(
+        tmp_path: Path, order: tuple[int, ...]) -> None:
+    """A gateway without data goes first. Every running process takes writes at each step."""
+    key, count = peers.OLD, len(order)
+    with contextlib.ExitStack() as running:
+        nodes: list[Shoald] = []
+        for i, roles in enumerate(["gateway,node,catalog", *["gateway,node"] * (count - 1),
+                                   "gateway"]):
+            node = Shoald(tmp_path / str(i), roles=roles, join=nodes[0].nng if nodes else None,
+                          args=["--api-key", key], http=f"{HOST}:0", nng=f"tcp://{HOST}:0")
+            node.command[0] = EARLIER
+            nodes.append(running.enter_context(node))
+        if count > 2:
+            wait_for_copies(nodes)
+        nodes[0].ok("PUT", "/collections/notes", peers.NOTES, headers={"api-key": key})
+        for node in (nodes[i] for i in (count, *order)):
+            node.end()
+            if count > 2:
+                wait(lambda: all(peers.writes(n, key) for n in nodes if n.process), nodes)
+            node.command[0] = PRESENT
+            node.start()
+            wait(lambda: all(peers.writes(n, key) for n in nodes), nodes)
+            assert node.call("GET", "/collections")[0] == 401
+        assert all(peers.is_closed(node.nng) for node in nodes)
+
+
+@needs_earlier
+def test_a_worker_gets_the_api_key_and_is_upgraded_before_its_server(tmp_path: Path) -> None:
+    args = ["--api-key", peers.OLD]
+    server = Shoald(tmp_path / "a", args=args, http=f"{HOST}:0", nng=f"tcp://{HOST}:0")
+    server.command[0] = EARLIER
+    with server, Shoald(tmp_path / "w", roles="generator", join=server.nng, args=args,
+                        kinds=["embedder"]) as worker:
+        def embeds(text: str) -> bool:
+            return server.call("POST", "/v1/embeddings", {"input": text},
+                               headers={"api-key": peers.OLD})[0] == 200
+
+        wait(lambda: embeds("before"), [server, worker])
+        server.end()
+        server.command[0] = PRESENT
+        server.start()
+        wait(lambda: embeds("after"), [server, worker])
+        assert peers.is_closed(server.nng) and peers.is_closed(worker.nng)
 
 
 @needs_earlier

@@ -2,6 +2,7 @@
 holds becomes MessagePack, as wire/ writes it. And a client of NNG's request and reply over TCP that
 is just enough to send them."""
 
+import hmac
 import math
 import random
 import socket
@@ -14,6 +15,7 @@ KINDS = {"call": 1, "upsert": 2, "search": 3, "stream_open": 4, "stream_next": 5
          "embed": 40}
 HEADER = struct.Struct("<4sHHIIQII")
 IS_REPLY = 1
+PING = 7  # enum wire_kind
 
 
 def sized(code, n):
@@ -109,15 +111,40 @@ class Requester:
             data += piece
         return data
 
-    def ask(self, message):
-        """Status and head of the reply."""
+    def exchange(self, message):
+        """The whole frame of the reply."""
         request = struct.pack(">I", 0x80000000 | random.randrange(2**31))
         self.socket.sendall(struct.pack(">Q", len(message) + 4) + request + message)
         reply = self.take(struct.unpack(">Q", self.take(8))[0])
         assert reply[:4] == request
-        magic, _, flags, status, _, _, head_len, _ = HEADER.unpack(reply[4:4 + HEADER.size])
+        return reply[4:]
+
+    def ask(self, message):
+        """Status and head of the reply."""
+        reply = self.exchange(message)
+        magic, _, flags, status, _, _, head_len, _ = HEADER.unpack(reply[:HEADER.size])
         assert magic == b"SHL1" and flags == IS_REPLY
-        return status, reply[4 + HEADER.size:][:head_len]
+        return status, reply[HEADER.size:][:head_len]
+
+    def prove(self, key):
+        """Makes it a process of the cluster that has this key (wire/peer_proof.h)."""
+        own, wanted = random.randbytes(16), bytes(8)
+        other = self.exchange(frame(PING, [], b"SHLCHAL1" + own))[-16:]
+        codes = [hmac.digest(peer_secret(key), side + wanted + own + other, "sha256")
+                 for side in (b"\0", b"\1")]
+        assert self.exchange(frame(PING, [], b"SHLPROF1" + wanted + codes[0])).endswith(codes[1])
 
     def close(self):
         self.socket.close()
+
+
+def peer_secret(key):
+    return hmac.digest(key.encode(), b"the processes of a Shoal cluster, 1", "sha256")
+
+
+def as_process(server, seconds):
+    """A connection that may send the server the messages of its cluster."""
+    peer = Requester(server.nng, seconds)
+    if "--api-key" in server.command:
+        peer.prove(server.command[server.command.index("--api-key") + 1])
+    return peer

@@ -94,7 +94,7 @@ start() {
 
 # client NUMBER SHOALC_URL WORD...
 client() {
-    within "$1" -- env "SHOALC_URL=$2" "${@:3}"
+    within "$1" -- env "SHOALC_URL=$2" SHOALC_KEY=secret "${@:3}"
 }
 
 # Until all three are healthy, and each knows the others. URL: the one that the containers have.
@@ -104,7 +104,7 @@ check_cluster() {
     health=$(sed -n 's/^ *CMD \["sh", "-c", "\(.*\)"\]$/\1/p' "$IMAGE")
     [ -n "$health" ] || fail "$IMAGE has no health check"
     for number in 1 2 3; do
-        until client $number "$url" sh -c "$health" 2>/dev/null &&
+        until client $number "$url" SHOALC_KEY= SHOALD_API_KEY=secret sh -c "$health" 2>/dev/null &&
             [ "$(client $number "$url" shoal status | grep -c '^node ')" -eq 3 ]; do
             [ $SECONDS -lt $deadline ] ||
                 fail "process $number of $CLUSTER is not in a cluster of three"
@@ -116,7 +116,8 @@ check_cluster() {
         shoal ingest notes notes' >/dev/null 2>&1 || fail "$CLUSTER takes no documents"
     client 3 "$url" shoal --timeout 1m ask notes "What is the lighthouse keeper called?" |
         grep 'Maren Holt' || fail "$CLUSTER does not answer"
-    if client 3 http://10.63.0.1:6333 shoal status >/dev/null 2>&1; then
+    if client 3 http://10.63.0.1:6333 SHOALC_KEY= shoal status >/dev/null 2>&1 ||
+        client 3 "$url" SHOALC_KEY= shoal status >/dev/null 2>&1; then
         fail "$CLUSTER answers who has no key"
     fi
     if client 3 shoal://a:6334 shoal --timeout 2s status >/dev/null 2>&1; then

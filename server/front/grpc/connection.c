@@ -284,6 +284,7 @@ static int on_begin(nghttp2_session *session, const nghttp2_frame *frame, void *
     }
     *st = (struct grpc_stream){ .conn = c, .next = c->streams, .id = frame->hd.stream_id };
     grpc_exchange_init(&st->exchange, &c->server->config, c->peer, c->channel.tls != NULL);
+    st->exchange.req.is_remote = c->is_remote;
     st->expires_ns = grpc_exchange_expires_ns(&st->exchange);
     if (st->next != NULL) {
         st->next->prev = st;
@@ -487,6 +488,7 @@ struct grpc_conn *grpc__conn_open(struct grpc_server *s, int fd, bool is_tls)
     }
     c->server = s;
     c->socket = socket;
+    c->is_remote = tcp_conn_host(socket).is_other_machine;
     c->holds = 1;
     c->idle_until_ns = now_ns(c) + s->limits->head_ms * NS_PER_MS;
     mutex_init(&c->mutex);

@@ -38,6 +38,7 @@ struct grpc_conn {
     struct grpc_conn *prev, *next; /* guarded by the server's mutex */
     struct tcp_conn *socket;
     char peer[INET6_ADDRSTRLEN];
+    bool is_remote; /* The peer is another machine. */
 
     struct mutex mutex;
     /* guarded by mutex */

@@ -192,8 +192,10 @@ void grpc_exchange_head(struct grpc_exchange *x)
         refuse(x, rc, err_why(&why, rc));
         return;
     }
-    x->is_stranger = service_identify(x->config->service, rest_credential(&x->req), &x->arena,
-                                      &caller, &why) != SHOAL_OK;
+    struct service *service = x->config->service;
+    const struct slice credential = rest_credential(&x->req);
+    x->is_stranger = rest_check_remote(service, &x->req, credential, &why) != SHOAL_OK ||
+                     service_identify(service, credential, &x->arena, &caller, &why) != SHOAL_OK;
     x->req.flow = x->is_stranger ? 0 : caller.flow;
     (void)hold_request(x);
 }

@@ -12,6 +12,7 @@
 
 #include "base/hash.h"
 #include "base/mem.h"
+#include "base/remote_host.h"
 #include "wire/activation.h"
 
 #include <assert.h>
@@ -190,6 +191,7 @@ static void hand_over(struct http_server *s, int fd, const struct sockaddr *name
     if (getnameinfo(name, len, c->peer, sizeof(c->peer), NULL, 0, NI_NUMERICHOST) != 0) {
         c->peer[0] = '\0';
     }
+    c->is_remote = remote_host_of(fd).is_other_machine;
     struct http_socket_thread *thread = choose_thread(s);
     c->thread = thread;
     c->is_alone = thread >= s->threads + s->config.io_threads;

@@ -95,6 +95,7 @@ void http__exchange_begin(struct http_conn *c, const char *target)
         .deadline_ns = now + s->config.request_ms * UINT64_C(1000000),
         .trace_id = http_guest_trace_id(s),
         .peer = c->peer,
+        .is_remote = c->is_remote,
         .arena = &c->arena,
     };
     struct buf answer = c->res.body;

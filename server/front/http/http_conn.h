@@ -72,6 +72,7 @@ struct http_conn {
     struct MHD_Connection *mhd;
     int fd;
     char peer[INET6_ADDRSTRLEN]; /* without its port; empty: not known */
+    bool is_remote;              /* The peer is another machine. */
     atomic_uint refs;
     _Atomic uint64_t expires_ns; /* the sweeper shuts the socket down then; 0: never */
     struct http_conn *prev;      /* server->conns_mutex, as are the next two */

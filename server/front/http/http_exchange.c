@@ -207,7 +207,7 @@ static void admit(struct http_conn *c)
     struct errbuf why;
     c->is_foreign = app->is_open != NULL &&
                     http_origin_check(&s->origins, &c->req, &why) != SHOAL_OK &&
-                    app->is_open(app->arg);
+                    app->is_open(app->arg, &c->req);
     if (c->is_foreign) {
         refuse(c, 403, SHOAL_EDENIED, err_why(&why, SHOAL_EDENIED));
     } else if (atomic_load_explicit(&s->stopping, memory_order_relaxed)) {

@@ -66,6 +66,7 @@ struct http_request {
     uint64_t trace_id;            /* never 0 */
     uint64_t flow;                /* set in admit(): whom it takes turns with (pool.h) */
     const char *peer;             /* address of who sent it; NULL: it did not come by HTTP */
+    bool is_remote;               /* It comes from another machine. */
     struct arena *arena;          /* scratch of this request; all of the above lives as long */
     void *route;                  /* the application's own, set by its admit() */
     const struct http_sink *sink; /* takes the body (http.h); set by admit(); NULL: `body` has it */

@@ -6,6 +6,7 @@
 #include "server/front/http/rest_private.h"
 #include "server/front/http/upload.h"
 #include "server/module.h"
+#include "server/service/keyless.h"
 
 #include <strings.h>
 
@@ -45,11 +46,36 @@ void rest_begin(struct rest *r, const struct http_request *req, struct rest_call
     call->methods = match.operation == NULL ? match.methods : 0;
 }
 
+/* A reverse proxy on this machine says by these fields that it speaks for somebody else. */
+static bool is_remote(const struct http_request *req)
+{
+    struct slice value;
+    return req->is_remote || http_request_field(req, "Forwarded", &value) ||
+           http_request_field(req, "X-Forwarded-For", &value) ||
+           http_request_field(req, "X-Real-IP", &value);
+}
+
+enum shoal_err rest_check_remote(struct service *s, const struct http_request *req,
+                                 struct slice credential, struct errbuf *why)
+{
+    return keyless_is_local_only(s) && is_remote(req) ? keyless_check_credential(credential, why)
+                                                      : SHOAL_OK;
+}
+
+static enum shoal_err admit(struct call *call, const struct http_request *req,
+                            struct slice credential, bool is_trusted)
+{
+    if (!is_trusted && (call->operation == NULL || call->operation->right != NEEDS_NOTHING)) {
+        TRY(rest_check_remote(call->service, req, credential, &call->why));
+    }
+    return service_admit(call, credential, is_trusted);
+}
+
 enum shoal_err rest_admit(struct rest_call *call, struct slice credential, bool is_trusted)
 {
     char allowed[ROUTE_ALLOW_MAX];
     const struct slice target = call->req->target;
-    const enum shoal_err rc = service_admit(&call->base, credential, is_trusted);
+    const enum shoal_err rc = admit(&call->base, call->req, credential, is_trusted);
     if (!call->base.is_authorised) {
         call->form = guess_form(call->req);
     }
@@ -215,10 +241,10 @@ static void http_handle(void *arg, struct http_request *req, struct http_respons
     }
 }
 
-static bool http_is_open(void *arg)
+static bool http_is_open(void *arg, const struct http_request *req)
 {
     const struct rest *r = arg;
-    return service_is_open(r->service);
+    return service_is_open(r->service) && !(keyless_is_local_only(r->service) && is_remote(req));
 }
 
 struct http_app rest_http_app(struct rest *r)

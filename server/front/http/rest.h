@@ -32,5 +32,8 @@ const struct front_routes *rest_front_routes(struct rest *r);
 
 /* Returns the credential that the request brings, or an empty one. */
 struct slice rest_credential(const struct http_request *req);
+/* SHOAL_ENOKEY: the request is from another machine, and lacks the key that keyless.h demands. */
+SHOAL_MUST_CHECK enum shoal_err rest_check_remote(struct service *s, const struct http_request *req,
+                                                  struct slice credential, struct errbuf *why);
 
 #endif

@@ -7,7 +7,10 @@
 #include "base/mem.h"
 #include "server/front/http/rest_private.h"
 #include "server/front/nng/front_points.h"
+#include "server/service/keyless.h"
 #include "wire/frame.h"
+#include "wire/message.h"
+#include "wire/rpc.h"
 #include "wire/streams.h"
 
 #include <inttypes.h>
@@ -49,6 +52,7 @@ static enum shoal_err admit(struct rest *r, struct wire_job *job, const struct f
         .trace_id = rand_u64(gateway_rand(g)) | 1,
         .arena = &job->arena,
         .body = from->body,
+        .is_remote = from->is_remote,
     };
     job->req.method = http_method_parse(method.data, &job->req.head);
     TRY(http_request_set_target(&job->req, target, why));
@@ -183,11 +187,32 @@ static unsigned front_flags(struct slice method, struct slice path)
     return match.operation != NULL ? match.operation->flags : 0;
 }
 
+/* Returns whether it has refused a request from another machine for want of a tenant's key. */
+static bool refuses_keyless(struct service *s, struct transport_exchange *x, const struct frame *f,
+                            uint64_t deadline_ns)
+{
+    SCOPED(arena_release) struct arena arena = arena_make(WIRE_ARENA_MAX);
+    SCOPED(buf_release) struct buf reply = buf_make(WIRE_MESSAGE_MAX);
+    struct wire_sender sender;
+    struct call call;
+    service_begin(s, &call, f->kind == WIRE_UPSERT ? s->upsert : s->search, &arena, deadline_ns);
+    (void)wire_decode_sender(f, &arena, &sender); /* A broken frame has no key. */
+    const enum shoal_err rc = keyless_check_credential(sender.credential, &call.why);
+    if (rc != SHOAL_OK) {
+        service_finish(&call, service_status(rc));
+        rpc_reply(x, f, rc, &reply, &call.why);
+    }
+    return rc != SHOAL_OK;
+}
+
 static void front_points(void *arg, struct transport_exchange *x, const struct frame *f,
                          uint64_t deadline_ns)
 {
     const struct rest *r = arg;
-    front_points_answer(r->service, x, f, deadline_ns);
+    const bool needs_key = x->is_remote && x->is_stranger && keyless_is_local_only(r->service);
+    if (!needs_key || !refuses_keyless(r->service, x, f, deadline_ns)) {
+        front_points_answer(r->service, x, f, deadline_ns);
+    }
 }
 
 struct front_routes rest_wire_routes(struct rest *r)

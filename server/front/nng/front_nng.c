@@ -58,11 +58,13 @@ struct front_job {
     struct slice message;
 };
 
-static enum shoal_err refuse_stranger(struct errbuf *why)
+/* A process may be let in a moment later, during an upgrade or a change of keys. Meanwhile it is to
+ * ask another replica. */
+static enum shoal_err refuse_client(struct front_message *m)
 {
-    return err_set(why, SHOAL_EDENIED,
-                   "only processes of the cluster may ask this: give them all the same "
-                   "--cluster-secret");
+    return err_set(&m->why, m->exchange->has_shaken_hands ? SHOAL_EUNAVAILABLE : SHOAL_EDENIED,
+                   "only processes of the cluster may ask this: give them all the same --api-key "
+                   "or --cluster-secret");
 }
 
 static enum shoal_err check_gateway(struct front_message *m)
@@ -132,6 +134,7 @@ static enum shoal_err run_route(struct front_message *m, const struct wire_call 
     struct front_request request = { .body = call->json,
                                      .credential = call->credential,
                                      .is_stranger = m->exchange->is_stranger,
+                                     .is_remote = m->exchange->is_remote,
                                      .session = &session };
     TRY(split_route(call->op, &request.method, &request.path, &m->why));
     TRY(check_gateway(m));
@@ -145,7 +148,7 @@ static enum shoal_err run_route(struct front_message *m, const struct wire_call 
 static enum shoal_err decode_call(struct front_message *m, struct wire_call *call)
 {
     TRY(wire_decode_call(&m->frame, m->arena, call, &m->why));
-    return m->exchange->is_stranger && !is_route(call->op) ? refuse_stranger(&m->why) : SHOAL_OK;
+    return m->exchange->is_client && !is_route(call->op) ? refuse_client(m) : SHOAL_OK;
 }
 
 static enum shoal_err run_call(struct front_message *m)
@@ -194,8 +197,8 @@ static enum shoal_err dispatch(struct front_message *m)
     MEMORY_CLAIMING(reads_shard(f) || f->kind == WIRE_UPSERT || f->kind == WIRE_SEARCH ? m->memory
                                                                                        : NULL);
     /* Clients send the kinds up to this one. Their calls are looked at one by one. */
-    if (m->exchange->is_stranger && f->kind > WIRE_STREAM_CANCEL) {
-        return refuse_stranger(&m->why);
+    if (m->exchange->is_client && f->kind > WIRE_STREAM_CANCEL) {
+        return refuse_client(m);
     }
     switch ((enum wire_kind)f->kind) {
     case WIRE_CALL: return run_call(m);
@@ -336,14 +339,14 @@ static struct pool *pool_for(const struct front_nng *front, const struct frame *
 
 /* Whom the request takes turns with. A client's key says so, and only processes of the cluster are
  * believed without one. Of what will be refused it is 0; run_job tells why. */
-static uint64_t flow_of(const struct front_nng *front, const struct frame *f, bool is_stranger)
+static uint64_t flow_of(const struct front_nng *front, const struct frame *f, bool is_client)
 {
     struct arena arena;
     struct wire_sender sender;
     struct caller caller;
     arena_init(&arena, CALL_ARENA_MAX);
     (void)wire_decode_sender(f, &arena, &sender);
-    uint64_t flow = is_stranger ? 0 : sender.flow;
+    uint64_t flow = is_client ? 0 : sender.flow;
     if (sender.credential.len > 0 && atomic_load_explicit(&front->serving, memory_order_acquire)) {
         const struct front_routes *routes = front->parts.routes;
         const bool is_known = routes != NULL && routes->identify(routes->arg, sender.credential,
@@ -365,7 +368,7 @@ static void take_request(void *arg, struct transport_exchange *x, struct slice m
         transport_answer(x, message);
         return;
     }
-    if (f.kind == WIRE_SHARD_BUNDLE && !x->is_stranger) {
+    if (f.kind == WIRE_SHARD_BUNDLE && !x->is_client) {
         bundle_serve(x, &f, take_request, front);
         return;
     }
@@ -381,7 +384,7 @@ static void take_request(void *arg, struct transport_exchange *x, struct slice m
         return;
     }
     struct pool *pool = pool_for(front, &f);
-    job->base.turn.flow = flow_of(front, &f, x->is_stranger);
+    job->base.turn.flow = flow_of(front, &f, x->is_client);
     if (pool_submit(pool, &job->base) != SHOAL_OK) {
         char text[80];
         (void)snprintf(text, sizeof(text),

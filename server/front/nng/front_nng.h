@@ -3,8 +3,8 @@
  * waking another costs as much as a small search. All else is queued for pools of the front's own;
  * tenants take turns there, and when a queue is full the answer is SHOAL_EBUSY at once.
  *
- * Where the processes of the cluster have a secret (transport_nng_set_secret), others can ask for
- * the last three alone, and need a key as over HTTP.
+ * Whoever is no process of the cluster (wire/peer_trust.h) can ask for the last three alone, and
+ * needs a key as over HTTP.
  *
  * Its address is known before the parts it hands frames to are open, because a node tells the
  * catalog where it can be reached; until front_nng_serve() the answer is SHOAL_EUNAVAILABLE.
@@ -60,6 +60,7 @@ struct front_request {
     struct slice method, path, body;
     struct slice credential; /* an access key; may be empty */
     bool is_stranger;        /* false: who asks without a key is trusted */
+    bool is_remote;          /* It comes from another machine. */
     struct session *session; /* goes on with what the request sees and writes; NULL: none */
 };
 

@@ -55,7 +55,8 @@ static void start_child(void *arg)
     const char *const argv[] = { "sh", "-c", script, f->dir, NULL };
     f->rc = f->is_old_kernel && !refuse_calls_after_linux_4_18()
                 ? SHOAL_EUNSUPPORTED
-                : child_start("test", "/bin/sh", argv, clock_real(), &f->child, NULL);
+                : child_start("test", "/bin/sh", argv, SLICE_LIT("note"), clock_real(), &f->child,
+                              NULL);
 }
 
 static bool has_written(const struct child_fixture *f, const char *name)
