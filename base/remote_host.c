@@ -7,13 +7,13 @@
 #define MAPPED_AT 12
 #define LOOPBACK_NET 127
 
-union socket_name {
+union socket_end {
     struct sockaddr any;
     struct sockaddr_in v4;
     struct sockaddr_in6 v6;
 };
 
-static struct in6_addr address_of(const union socket_name *name)
+static struct in6_addr address_of(const union socket_end *name)
 {
     if (name->any.sa_family == AF_INET6) {
         return name->v6.sin6_addr;
@@ -26,8 +26,8 @@ static struct in6_addr address_of(const union socket_name *name)
 
 struct remote_host remote_host_of(int fd)
 {
-    union socket_name here = { .v6 = { 0 } };
-    union socket_name there = { .v6 = { 0 } };
+    union socket_end here = { .v6 = { 0 } };
+    union socket_end there = { .v6 = { 0 } };
     socklen_t here_len = sizeof(here);
     socklen_t there_len = sizeof(there);
     if (getsockname(fd, &here.any, &here_len) != 0 ||

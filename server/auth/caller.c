@@ -267,11 +267,12 @@ enum shoal_err caller_check(const struct caller *c, enum caller_need need, struc
         return err_set(why, SHOAL_EDENIED, "this key is for %s; this request needs one for %s",
                        rights[g->right], rights[right_for(need)]);
     }
-    if (caller_shares(c, collection) &&
-        (need == NEEDS_WHOLE || need == NEEDS_INDEX || need == NEEDS_MANAGE)) {
+    /* An index shows no points, so a grant that may make one needs no tenant for that. */
+    if (caller_shares(c, collection) && (need == NEEDS_WHOLE || need == NEEDS_MANAGE ||
+                                         (need == NEEDS_INDEX && !g->without_tenant))) {
         return err_set(why, SHOAL_EDENIED,
-                       "this key is for the tenant's own points, and not for what concerns all who "
-                       "share the collection");
+                       "this key is for %s, and not for what concerns all who share the collection",
+                       g->without_tenant ? "the points of no tenant" : "the tenant's own points");
     }
     return SHOAL_OK;
 }

@@ -186,7 +186,8 @@ def test_each_user_owns_its_uploads(server: Shoald) -> None:
         {}, {"user": "ada"}, {"user": "bob"}, {"group": "ada"}, {"tenant": "ada"},
         {"tenant": "ada", "user": "ada"}]
     keys = [key for own in (KEY, manager, person)
-            for key in (own, *(acting(own, **n) for n in names))]
+            for key in (own, *(acting(own, **n) for n in names
+                               if own != person or "tenant" not in n))]
     form = ('--b\r\nContent-Disposition: form-data; name="purpose"\r\n\r\nassistants\r\n--b\r\n'
             'Content-Disposition: form-data; name="file"; filename="a.txt"\r\n\r\nx\r\n--b--\r\n')
     ids = [server.ok("POST", "/v1/files", form, headers={

@@ -18,7 +18,7 @@ from wire import KINDS, Requester, floats, frame, search
 
 ROOT = pathlib.Path(__file__).parents[2]
 KEY, READER, PREVIOUS = "the-operators-key", "the-readers-key", "the-previous-key"
-UNSUPPORTED, DENIED, NO_KEY = 0, 16, 21  # enum shoal_err
+BUSY, UNSUPPORTED, DENIED, NO_KEY = 6, 11, 16, 21  # enum shoal_err
 OUTCOMES = {401: "no key", NO_KEY: "no key", "UNAUTHENTICATED": "no key",
             403: "denied", DENIED: "denied", "PERMISSION_DENIED": "denied"}
 LAST_KIND_OF_CLIENTS = 19
@@ -61,7 +61,16 @@ class Ports:
         self.grpc.close()
 
     def send(self, kind, fields, raw=b""):
-        return OUTCOMES.get(self.nng.ask(frame(KINDS[kind], fields, raw))[0], "admitted")
+        status, head = self.nng.ask(frame(KINDS[kind], fields, raw))
+        assert status != BUSY, "it was neither admitted nor refused"
+        if kind == "stream_open" and status == 0:
+            self.cancel(head)
+        return OUTCOMES.get(status, "admitted")
+
+    def cancel(self, head):
+        """Frees the place of a stream. The head is a MessagePack list of its id."""
+        stream = int.from_bytes(head[2:], "big")
+        assert self.nng.ask(frame(KINDS["stream_cancel"], [stream, 0, 0]))[0] == 0
 
     def operate(self, operation, key):
         """Returns the outcomes of all carriers. The names do not exist, and the body is no JSON."""

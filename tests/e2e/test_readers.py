@@ -200,7 +200,10 @@ def test_readers_hold_within_a_tenant(docs):
     assert owner.put("Ours.", readers=SALES) == owner.put("Secret.", "b", readers=BOARD) == 200
     assert docs.put("Theirs.", readers=SALES) == 200
     assert docs.person(SALES, payload={"tenant": "acme"}).texts() == ["Ours."]
-    listed = docs.person(SALES).ok("GET", "/documents?tenant=acme")["documents"]
+    assert docs.person(SALES).texts() == ["Theirs."]
+    assert docs.person(SALES).call("GET", "/documents?tenant=acme")[0] == 403
+    of_both = docs.person(SALES, "r", payload={"tenant": ["acme", "zeta"]})
+    listed = of_both.ok("GET", "/documents?tenant=acme")["documents"]
     assert [d["id"] for d in listed] == ["a"]
 
 
