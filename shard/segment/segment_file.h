@@ -70,7 +70,7 @@ struct open_space {
     bool lacks_codes;
     bool lacks_tenants;
     struct recall_curve recall;
-    _Atomic(struct contrast *) contrast; /* owned; NULL until it is measured (contrast.h) */
+    _Atomic(struct segment_contrast *) contrast; /* owned; NULL until it is measured */
     atomic_bool walked; /* a search has used the index since it was opened */
     atomic_bool sifted; /* and its sketches */
     atomic_bool scanned;
