@@ -483,7 +483,7 @@ static enum shoal_err search_kind(const struct index *ix, const struct index_spa
     }
     shortlist_trim(best);
     return space_takes_sketches(space) && ix->ops->home_of != NULL && !scans(ix, q)
-               ? copies_complete(ix->ops, ix->state, space, q->filter, best, why)
+               ? copies_complete(ix->ops, ix->state, space, q, best, why)
                : SHOAL_OK;
 }
 

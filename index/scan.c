@@ -8,13 +8,15 @@
 /* Rows compared between two visits to the heap: their keys stay in the first cache level. */
 #define BLOCK_ROWS 256
 
-/* True when a ranks before b. The order is total. */
-static inline bool ranks_before(const struct topk *t, struct scan_hit a, struct scan_hit b)
+/* True when a ranks before b. The order is total, since no score in a topk is NaN. `is_high` says
+ * that higher scores are better. */
+static inline bool ranks_before(const struct topk *t, bool is_high, const struct scan_hit *a,
+                                const struct scan_hit *b)
 {
-    if (__builtin_expect(a.score == b.score, 0)) {
-        return tie_order_compare(&t->ties, a.row, b.row) < 0;
+    if (__builtin_expect(!islessgreater(a->score, b->score), 0)) {
+        return tie_order_compare(&t->ties, a->row, b->row) < 0;
     }
-    return distance_better(t->distance, a.score, b.score);
+    return isgreater(a->score, b->score) == is_high;
 }
 
 void topk_init(struct topk *t, enum distance d, struct scan_hit *room, size_t k)
@@ -32,36 +34,45 @@ void topk_clear(struct topk *t)
 /* The heap has the worst hit at its root: the one to go when a better comes. */
 static void heap_up(struct topk *t, size_t at)
 {
-    struct scan_hit hit = t->hits[at];
+    const bool is_high = distance_higher_is_better(t->distance);
+    struct scan_hit *hits = t->hits;
+    struct scan_hit hit = hits[at];
     while (at > 0) {
         size_t parent = (at - 1) / 2;
-        if (!ranks_before(t, t->hits[parent], hit)) {
+        if (!ranks_before(t, is_high, &hits[parent], &hit)) {
             break;
         }
-        t->hits[at] = t->hits[parent];
+        hits[at] = hits[parent];
         at = parent;
     }
-    t->hits[at] = hit;
+    hits[at] = hit;
 }
 
-static void heap_down(struct topk *t, size_t at)
+static inline __attribute__((always_inline)) void sink_root(struct topk *t, bool is_high)
 {
-    struct scan_hit hit = t->hits[at];
-    for (;;) {
-        size_t child = 2 * at + 1;
-        if (child >= t->len) {
+    struct scan_hit *hits = t->hits;
+    const size_t len = t->len;
+    struct scan_hit hit = hits[0];
+    size_t at = 0;
+    for (size_t child = 1; child < len; child = 2 * at + 1) {
+        child += child + 1 < len && ranks_before(t, is_high, &hits[child], &hits[child + 1]);
+        if (!ranks_before(t, is_high, &hit, &hits[child])) {
             break;
         }
-        if (child + 1 < t->len && ranks_before(t, t->hits[child], t->hits[child + 1])) {
-            child++;
-        }
-        if (!ranks_before(t, hit, t->hits[child])) {
-            break;
-        }
-        t->hits[at] = t->hits[child];
+        hits[at] = hits[child];
         at = child;
     }
-    t->hits[at] = hit;
+    hits[at] = hit;
+}
+
+/* Each direction has a loop of its own, so that a comparison need not ask for it. */
+static void heap_down(struct topk *t)
+{
+    if (distance_higher_is_better(t->distance)) {
+        sink_root(t, true);
+    } else {
+        sink_root(t, false);
+    }
 }
 
 void topk_push(struct topk *t, uint64_t row, float score)
@@ -75,10 +86,10 @@ void topk_push(struct topk *t, uint64_t row, float score)
         heap_up(t, t->len++);
         return;
     }
-    if (ranks_before(t, hit, t->hits[0])) {
+    if (ranks_before(t, distance_higher_is_better(t->distance), &hit, &t->hits[0])) {
         const struct scan_hit worst = t->hits[0];
         t->hits[0] = hit;
-        heap_down(t, 0);
+        heap_down(t);
         hit = worst;
     }
     if (__builtin_expect(hit.score == t->hits[0].score, 0)) {
@@ -104,7 +115,7 @@ void topk_finish(struct topk *t)
         struct scan_hit worst = t->hits[0];
         t->len--;
         t->hits[0] = t->hits[t->len];
-        heap_down(t, 0);
+        heap_down(t);
         t->hits[t->len] = worst;
     }
     t->len = len;
