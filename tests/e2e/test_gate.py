@@ -7,7 +7,7 @@ import random
 import re
 
 import pytest
-from grpc_calls import METHODS, READS, REQUESTS, Grpc
+from grpc_calls import METHODS, READS, REQUESTS, C, Grpc
 from issuer import Issuer
 from links import Linked, bridged, may_link
 from recorder import Recorder
@@ -90,7 +90,8 @@ class Ports:
                                     [1], "", key], floats(1, 2, 3))
 
     def over_grpc(self, call, key):
-        status = self.grpc.call(call, REQUESTS[call], metadata=[("api-key", key)])[0]
+        request = REQUESTS[call].replace(C, 'collection_name: "absent"')
+        status = self.grpc.call(call, request, metadata=[("api-key", key)])[0]
         assert status != "UNAVAILABLE", self.grpc.details
         return OUTCOMES.get(status, "admitted")
 
@@ -160,6 +161,11 @@ def test_a_credential_has_its_rights_on_every_port(keyed, operations, made, righ
     assert {op["name"]: found for op in operations
             if (found := keyed.operate(op, key)) != {expected(op["right"])}} == {}
     assert (keyed.search(key), keyed.upsert(key)) == (expected("read"), expected("write"))
+    for call in METHODS:
+        if call.startswith("Points/"):
+            right = ("read" if call in READS else "index" if call.endswith("FieldIndex")
+                     else "manage" if call.endswith("VectorName") else "write")
+            assert keyed.over_grpc(call, key) == expected(right), call
 
 
 @pytest.mark.parametrize("key", [READER, token({"access": "r"}, KEY)], ids=["key", "token"])
