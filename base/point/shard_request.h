@@ -43,6 +43,8 @@ struct search_params {
     bool no_rescore;     /* keep the scores of the codes, which are estimates */
     float oversampling;  /* rescore the best k x oversampling rows; 0: what the codec needs */
     bool indexed_only;   /* skip growing rows when there are many */
+    float miss_weight;   /* above 1: a missed hit costs the caller so many times its share of the
+                            recall, as a candidate of MMR does. 0: not set */
 };
 
 /* Examples of one query. */
