@@ -586,7 +586,7 @@ enum shoal_err query_group(const struct collection *c, const struct query_contex
         return err_set(why, SHOAL_EVALIDATION, "%s: value 0 invalid, must be 1 or larger",
                        q->size == 0 ? "group_size" : "limit");
     }
-    coverage_begin(&g.coverage, c, q->plan.complete_only);
+    coverage_begin(&g.coverage, c);
     enum shoal_err rc = find_groups(&g, out);
     coverage_end(&g.coverage, c);
     out->coverage = g.coverage;
