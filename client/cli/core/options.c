@@ -37,6 +37,9 @@ const struct config_option cli_options[] = {
       .help =
           "search, context, ask, chat, eval, grep, outline, read, tables, sql: one reads from any "
           "replica; majority and leader see every acknowledged write." },
+    { FLAG("partial"),
+      .help = "search, context, ask, chat, mcp: goes on without shards that do not answer. "
+              "snapshot create: goes on without collections that it cannot save." },
     { FLAG("json"), .help = "Prints answers as JSON." },
     { FLAG("verbose"), .help = "ask, chat: shows timings and confidence on a terminal, too." },
     { FLAG("regex"), .help = "grep: the pattern is a regular expression." },
