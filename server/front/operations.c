@@ -26,7 +26,8 @@ extern const struct handler get_status_handler, get_caller_handler, resource_han
 
 const char *const option_names[OPTIONS_LEN] = {
     "wait", "ordering",      "timeout",        "consistency", "priority", "checksum", "trace",
-    "with", "details_level", "per_collection", "limit",       "offset",   "force",    "tenant"
+    "with", "details_level", "per_collection", "limit",       "offset",   "force",    "tenant",
+    "partial"
 };
 
 static const struct handler no_partial_snapshots = {
@@ -226,22 +227,22 @@ static const struct operation rows[] = {
       OPTIONS_SEARCH, SEARCHES, .route = rest_search_points_batch,
       DESCRIBED(.summary = "Runs several searches.", .request = BATCH_OF(qdrant_search_type),
                 .reply = JSON_ARRAY_OF(JSON_ARRAY_OF(&qdrant_hit_type))) },
-    { "query_groups", "POST", "/collections/{c}/points/query/groups", NEEDS_READ, OPTIONS_READ,
+    { "query_groups", "POST", "/collections/{c}/points/query/groups", NEEDS_READ, OPTIONS_PARTIAL,
       SEARCHES, .route = rest_query_groups,
       DESCRIBED(.summary = "Runs a query, and groups its hits by a payload field.",
                 .request = &qdrant_query_groups_type, .reply = &qdrant_groups_type,
                 .example = "{\"query\": [0.1, 0.9, 0.2, 0.4], \"group_by\": \"year\"}") },
-    { "search_groups", "POST", "/collections/{c}/points/search/groups", NEEDS_READ, OPTIONS_READ,
+    { "search_groups", "POST", "/collections/{c}/points/search/groups", NEEDS_READ, OPTIONS_PARTIAL,
       SEARCHES, .route = rest_search_groups,
       DESCRIBED(.summary = "Runs a search, and groups its hits by a payload field.",
                 .request = &qdrant_search_groups_type, .reply = &qdrant_groups_type) },
     { "matrix_pairs", "POST", "/collections/{c}/points/search/matrix/pairs", NEEDS_READ,
-      OPTIONS_READ, SEARCHES, .route = rest_matrix_pairs,
+      OPTIONS_PARTIAL, SEARCHES, .route = rest_matrix_pairs,
       DESCRIBED(.summary = "Compares a sample of points with each other, and lists the near pairs.",
                 .request = &qdrant_matrix_type, .reply = &qdrant_pairs_type,
                 .example = "{\"sample\": 10, \"limit\": 3}") },
     { "matrix_offsets", "POST", "/collections/{c}/points/search/matrix/offsets", NEEDS_READ,
-      OPTIONS_READ, SEARCHES, .route = rest_matrix_offsets,
+      OPTIONS_PARTIAL, SEARCHES, .route = rest_matrix_offsets,
       DESCRIBED(.summary = "Compares a sample of points with each other, as a sparse matrix.",
                 .request = &qdrant_matrix_type, .reply = &qdrant_offsets_type) },
     { "recommend_points", "POST", "/collections/{c}/points/recommend", NEEDS_READ, OPTIONS_SEARCH,
@@ -255,7 +256,7 @@ static const struct operation rows[] = {
                 .request = BATCH_OF(qdrant_recommend_type),
                 .reply = JSON_ARRAY_OF(JSON_ARRAY_OF(&qdrant_hit_type))) },
     { "recommend_groups", "POST", "/collections/{c}/points/recommend/groups", NEEDS_READ,
-      OPTIONS_READ, SEARCHES, .route = rest_recommend_groups,
+      OPTIONS_PARTIAL, SEARCHES, .route = rest_recommend_groups,
       DESCRIBED(.summary = "Recommends points, and groups them by a payload field.",
                 .request = &qdrant_recommend_groups_type, .reply = &qdrant_groups_type) },
     { "discover_points", "POST", "/collections/{c}/points/discover", NEEDS_READ, OPTIONS_SEARCH,
