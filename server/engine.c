@@ -95,6 +95,11 @@ static enum shoal_err open_log(struct engine *e, const struct engine_config *con
                : rc;
 }
 
+static uint64_t replace_after_ms(const struct engine_config *config)
+{
+    return config->replace_after_ms == 0 ? ENGINE_REPLACE_AFTER_MS : config->replace_after_ms;
+}
+
 static enum shoal_err open_directory(struct engine *e, const struct engine_config *config,
                                      struct errbuf *why)
 {
@@ -122,8 +127,7 @@ static enum shoal_err open_directory(struct engine *e, const struct engine_confi
         .identity = e->identity,
         .url = config->url,
         .begins = (config->roles & ENGINE_CATALOG) != 0 || directory_is_first_seed(e->directory),
-        .replace_after_ms = config->replace_after_ms == 0 ? ENGINE_REPLACE_AFTER_MS
-                                                          : config->replace_after_ms,
+        .replace_after_ms = replace_after_ms(config),
         .directory = e->directory,
         .breaker = config->breaker == NULL ? config->transport : config->breaker,
         .log = e->log,
@@ -172,6 +176,7 @@ static enum shoal_err open_node(struct engine *e, const struct engine_config *co
         .scrub = config->scrub,
         .log_bytes_keep = config->log_bytes_keep,
         .copy_bytes_per_s = config->copy_bytes_per_s,
+        .replace_after_ms = replace_after_ms(config),
         .disk = disk_real(),
         .clock = config->clock,
         .rand = config->rand,

@@ -1,6 +1,8 @@
 /* How new a read is. Every replica applies all that is acknowledged, each a moment later than the
  * leader. Who wants to see an entry waits for it. Who wants to see all of them asks the leader
  * which is the last, and waits for that one (rlog_read_wait). */
+#include "shard/shard_fresh.h"
+
 #include "base/pool_wait.h"
 #include "shard/shard_copy.h"
 #include "shard/shard_private.h"
@@ -13,6 +15,7 @@
  * leader knows what that is, which may be an entry that waits to be applied. */
 #define LEADER_MS 300u
 #define LATEST_MS 2000u
+#define LEASE_MS (SHARD_CUT_OFF_MS - RLOG_CONTACT_MS)
 
 uint64_t shard_applied(struct shard *s)
 {
@@ -34,6 +37,50 @@ static uint64_t least(uint64_t a, uint64_t b)
     return a < b ? a : b;
 }
 
+/* --- the lease -------------------------------------------------------------------------------- */
+
+static bool has_lease(const struct shard *s)
+{
+    return clock_mono_ns(s->config.clock) <
+           atomic_load_explicit(&s->lease_ns, memory_order_relaxed);
+}
+
+static void extend_lease(struct shard *s)
+{
+    atomic_store(&s->lease_ns, clock_mono_ns(s->config.clock) + LEASE_MS * NS_PER_MS);
+}
+
+static void note_caught_up(struct shard *s)
+{
+    extend_lease(s);
+    atomic_store(&s->has_caught_up, true);
+}
+
+static enum rlog_contact contact_of(struct shard *s)
+{
+    const enum rlog_contact contact = rlog_contact(s->rlog);
+    return contact == RLOG_CONTACT_NEEDED && atomic_load(&s->may_be_replaced) ? RLOG_CONTACT_CUT_OFF
+                                                                              : contact;
+}
+
+void shard_renew_lease(struct shard *s, bool may_be_replaced)
+{
+    atomic_store(&s->may_be_replaced, may_be_replaced);
+    const enum rlog_contact contact = s->rlog == NULL ? RLOG_CONTACT_CUT_OFF : contact_of(s);
+    if (contact == RLOG_CONTACT_NEEDED || (contact == RLOG_CONTACT_LED && has_lease(s))) {
+        extend_lease(s);
+    }
+}
+
+/* Whether it has caught up once, and has been out of contact since. */
+static bool has_lapsed(const struct shard *s)
+{
+    return s->config.group != NULL && s->rlog != NULL &&
+           atomic_load_explicit(&s->has_caught_up, memory_order_relaxed) && !has_lease(s);
+}
+
+/* --- catching up ------------------------------------------------------------------------------ */
+
 /* Where there are other replicas, they have half of the time that is left, at least. */
 static enum shoal_err ask_leader(struct shard *s, bool latest, uint64_t deadline_ns,
                                  struct errbuf *why)
@@ -50,7 +97,7 @@ static enum shoal_err ask_leader(struct shard *s, bool latest, uint64_t deadline
     if (rc != SHOAL_OK) {
         return err_set(why, SHOAL_ENOTLEADER, "this replica has not caught up with the others yet");
     }
-    atomic_store(&s->has_caught_up, true);
+    note_caught_up(s);
     return SHOAL_OK;
 }
 
@@ -61,14 +108,15 @@ static void on_followed(void *arg, enum shoal_err rc, uint64_t index,
     (void)index;
     (void)result;
     if (rc == SHOAL_OK) {
-        atomic_store(&s->has_caught_up, true);
+        note_caught_up(s);
     }
     atomic_store(&s->is_following, false);
 }
 
 bool shard_follow(struct shard *s)
 {
-    const bool asks = !atomic_load(&s->has_caught_up) && s->rlog != NULL && shard_is_led(s) &&
+    const bool is_behind = !atomic_load(&s->has_caught_up) || has_lapsed(s);
+    const bool asks = is_behind && s->rlog != NULL && shard_is_led(s) &&
                       !atomic_exchange(&s->is_following, true);
     if (asks && rlog_read(s->rlog, on_followed, s) != SHOAL_OK) {
         atomic_store(&s->is_following, false); /* the next call asks again */
@@ -98,6 +146,14 @@ enum shoal_err shard_catch_up(struct shard *s, const struct shard_fresh *fresh,
         return err_prefix(why, health_check(&s->health, why), "its last writes cannot be applied");
     }
     bool asks = needs_leader(s, fresh);
+    if (!fresh->latest && has_lapsed(s)) {
+        const enum rlog_contact contact = contact_of(s);
+        if (contact == RLOG_CONTACT_CUT_OFF) { /* No leader will answer, so nobody waits for one. */
+            return err_set(why, SHOAL_EUNAVAILABLE,
+                           "this replica is cut off from the others, and may lack writes");
+        }
+        asks = contact != RLOG_CONTACT_NEEDED;
+    }
     if (!asks && shard_applied(s) < fresh->since) {
         const uint64_t wait_ns = least(left_ns(s, deadline_ns), FOLLOW_MS * NS_PER_MS);
         POOL_WAITING();

@@ -141,6 +141,8 @@ struct shard {
     _Atomic enum shard_admitter admitter;
     struct write_gate gate;
     atomic_bool has_caught_up; /* with the other replicas, once since the opening */
+    _Atomic uint64_t lease_ns; /* Until then it need not catch up again (shard_fresh.h). */
+    atomic_bool may_be_replaced; /* as shard_renew_lease was told last */
     atomic_bool is_following;  /* shard_follow has asked the leader, which has not answered yet */
     _Atomic uint64_t reads;    /* since the opening, which was at the next */
     uint64_t opened_ns;

@@ -45,6 +45,7 @@ struct node_config {
     struct shard_scrub scrub;  /* of each shard, as is the next */
     uint64_t log_bytes_keep;   /* as in struct shard_config */
     uint64_t copy_bytes_per_s; /* of each shard that is fetched, at most; 0: no bound */
+    uint64_t replace_after_ms; /* The catalog replaces a node that is silent for so long. */
     const struct disk *disk;
     const struct clock *clock;
     const struct rand_source *rand;

@@ -49,6 +49,8 @@ struct node {
     /* the link watch's */
     unsigned probes;
     bool must_check_links;
+    uint64_t catalog_heard_ns; /* when the map was last found current */
+    bool may_be_replaced;      /* as for shard_renew_lease */
     /* the keeper's */
     struct membership membership;
     bool is_told;            /* that it cannot replace a node yet */

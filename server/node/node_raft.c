@@ -3,13 +3,15 @@
  *
  * The watch is a job of its own. The node's keeper may wait for the catalog for seconds, and
  * quiescent replicas must hear of a dead leader within one. */
+#include "server/catalog/catalog_group.h"
 #include "server/node/node_private.h"
+#include "shard/shard_fresh.h"
 #include "wire/raft_post.h"
 
 /* A shard that the map does not have may come in a moment, or was deleted a moment ago: others must
  * not wait for long behind its messages. */
 #define LETTERS_WAIT_MS 200u
-/* The quiescent replicas are counted once a second. */
+/* Once a second the leases of the replicas are renewed, and the quiescent ones are counted. */
 #define PROBES_PER_COUNT (1000u / RAFT_PROBE_MS)
 
 /* --- messages --------------------------------------------------------------------------------- */
@@ -106,9 +108,27 @@ bool node_resign(struct node *n)
     return visit_replicas(n, resign).count > 0;
 }
 
-static bool is_quiescent(struct node_shard *h)
+/* Whether the catalog may have let a replica of two go on without the one of this node. A catalog
+ * of one copy is as silent when its node is down, which must fail no search. */
+static bool may_be_replaced(struct node *n)
+{
+    uint64_t voters[CATALOG_REPLICAS_MAX];
+    const uint64_t now_ns = clock_mono_ns(n->config.clock);
+    if (directory_is_current(n->config.directory)) {
+        n->catalog_heard_ns = now_ns;
+        return false;
+    }
+    /* A map stays current for a while after the catalog was last heard. */
+    const uint64_t silent_ms = (now_ns - n->catalog_heard_ns) / NS_PER_MS + DIRECTORY_AGE_MAX_MS;
+    SCOPED(catalog_map_unref) struct catalog_map *m = directory_map(n->config.directory);
+    return silent_ms >= n->config.replace_after_ms && catalog_group_voters(m, voters) > 2;
+}
+
+/* Returns whether the replica is quiescent. */
+static bool renew_lease(struct node_shard *h)
 {
     struct rlog_status status;
+    shard_renew_lease(h->shard, h->node->may_be_replaced);
     shard_log_status(h->shard, &status);
     return status.is_quiescent;
 }
@@ -116,7 +136,7 @@ static bool is_quiescent(struct node_shard *h)
 static bool check_links(struct node_shard *h)
 {
     shard_check_links(h->shard);
-    return is_quiescent(h);
+    return renew_lease(h);
 }
 
 enum shoal_err node__watch_links(void *node, struct errbuf *why)
@@ -132,7 +152,8 @@ enum shoal_err node__watch_links(void *node, struct errbuf *why)
         (void)visit_replicas(n, hand_over);
     }
     if (n->probes++ % PROBES_PER_COUNT == 0 || must_check) {
-        const struct replica_visit v = visit_replicas(n, must_check ? check_links : is_quiescent);
+        n->may_be_replaced = may_be_replaced(n);
+        const struct replica_visit v = visit_replicas(n, must_check ? check_links : renew_lease);
         node__set_gauge(n, &desc, v.count);
         n->must_check_links = must_check && v.some_busy;
     }

@@ -3,6 +3,7 @@
  * One commit index of the leader at a time is awaited, and the follower lags while that stays
  * unapplied for half of REPLICA_LAG_NS. So no write is missing from its answers for longer than the
  * whole. The verdict lapses when the leader falls silent, since this replica may be the last one.
+ * One that stays cut off loses its lease instead (shard/shard_fresh.h).
  *
  * Threads: any; of two messages at once, either may count. */
 #ifndef SHOAL_SERVER_NODE_REPLICA_LAG_H

@@ -427,6 +427,14 @@ struct rlog_dispute rlog_dispute(struct rlog *log)
     return dispute;
 }
 
+enum rlog_contact rlog_contact(struct rlog *log)
+{
+    mutex_lock(&log->mutex);
+    const enum rlog_contact contact = rlog_core_contact(&log->core);
+    mutex_unlock(&log->mutex);
+    return contact;
+}
+
 void rlog_status(struct rlog *log, struct rlog_status *out)
 {
     mutex_lock(&log->mutex);

@@ -212,4 +212,15 @@ struct rlog_status {
 };
 void rlog_status(struct rlog *log, struct rlog_status *out);
 
+/* Whether the others can commit entries that a member never hears of. */
+enum rlog_contact {
+    RLOG_CONTACT_LED,      /* It leads, or hears its leader. */
+    RLOG_CONTACT_NEEDED,   /* It hears no leader, but every majority includes it. */
+    RLOG_CONTACT_ELECTING, /* It hears no leader, but the processes of a majority answer. */
+    RLOG_CONTACT_CUT_OFF
+};
+/* A member notices a loss of contact within RLOG_CONTACT_MS. Sends nothing and wakes nobody. */
+#define RLOG_CONTACT_MS 5000u
+enum rlog_contact rlog_contact(struct rlog *log);
+
 #endif

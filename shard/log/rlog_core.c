@@ -247,6 +247,9 @@ enum shoal_err rlog_core_receive(struct rlog_core *c, struct slice message)
     if (is_taken && is_read && m.type == RAFT_APPEND) {
         rlog__note_append(c, &m);
     }
+    if (is_taken && is_read && (m.type == RAFT_APPEND || m.type == RAFT_HEARTBEAT)) {
+        c->led_tick = c->ticks;
+    }
     if (lacks_room(c) && is_heartbeat) {
         return SHOAL_EFULL;
     }

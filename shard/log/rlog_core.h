@@ -59,6 +59,7 @@
  *     rlog_core_history.c  members whose logs differ, after an older disk was put back
  *     rlog_core_force.c    going on alone when the majority is lost
  *     rlog_core_quiesce.c  an idle group stops its ticks
+ *     rlog_core_contact.c  whether a member is cut off from the others
  *     rlog_core_read.c     reads that see all that was acknowledged before */
 #ifndef SHOAL_SHARD_RLOG_CORE_H
 #define SHOAL_SHARD_RLOG_CORE_H
@@ -279,6 +280,7 @@ struct rlog_core {
     uint64_t once_had;      /* a leader says that this member has acknowledged so many entries */
     uint64_t tick_due_ns;
     uint64_t ticks;       /* since it started */
+    uint64_t led_tick;    /* of the last append or heartbeat that it has taken */
     uint64_t grows_until; /* so many ticks new members wait for each other; 0: none is to come */
     struct rlog_handover handover;
     struct log_history history; /* of at least what is applied; it is saved before each cut */
@@ -364,6 +366,7 @@ void rlog_core_restored(struct rlog_core *c, enum shoal_err rc, const struct err
 /* A write has lasted for longer than RLOG_HANG_MS. */
 bool rlog_core_hangs(const struct rlog_core *c, uint64_t now_ns);
 void rlog_core_status(const struct rlog_core *c, struct rlog_status *out);
+enum rlog_contact rlog_core_contact(const struct rlog_core *c);
 struct rlog_dispute rlog_core_dispute(const struct rlog_core *c);
 
 #endif

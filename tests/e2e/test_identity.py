@@ -164,6 +164,6 @@ def test_keys_and_aliases_have_a_greatest_age(tmp_path):
             assert metric(c, "shoal_catalog_current") == 0
             for status, answer in (count("x", headers=key), count("live")):
                 assert status == 503 and "has not heard from the catalog" in str(answer)
-            assert count("x")[0] == 200
+            assert c.call("GET", "/collections/x")[0] == 200  # A name needs no catalog.
         until(lambda: ask(c, "GET", "/readyz")[0] == 200, site.nodes)
         assert count("live", headers=key)[0] == 200
