@@ -31,7 +31,8 @@ enum err_cause {
     ERR_CAUSE_CONTENT_FILTER, /* A provider refuses what the prompt says. */
     ERR_CAUSE_NO_TEXT,        /* OCR finds no text in a picture. */
     ERR_CAUSE_MODEL_UNKNOWN,  /* No worker or provider has a model of the name. */
-    ERR_CAUSE_NO_MEMORY       /* A library has turned a lack of memory into another failure. */
+    ERR_CAUSE_NO_MEMORY,      /* A library has turned a lack of memory into another failure. */
+    ERR_CAUSE_SHARD_MISSING   /* A read of this process lacks the answer of a shard. */
 };
 
 /* These follow the name of a model. The Python package knows the first one too. */

@@ -2,11 +2,10 @@
 
 #include <assert.h>
 
-void coverage_begin(struct query_coverage *c, const struct collection *of, bool complete_only)
+void coverage_begin(struct query_coverage *c, const struct collection *of)
 {
     *c = (struct query_coverage){ .asked = (uint32_t)of->shards_len,
-                                  .answered = (uint32_t)of->shards_len,
-                                  .complete_only = complete_only };
+                                  .answered = (uint32_t)of->shards_len };
 }
 
 static bool is_lost(const struct query_coverage *c, size_t shard)
@@ -40,6 +39,32 @@ void coverage_end(struct query_coverage *c, const struct collection *of)
             c->missing[n++] = of->shards[i].id;
         }
     }
+}
+
+void missing_shards_add(struct missing_shards *m, uint64_t id)
+{
+    assert(id != 0);
+    for (size_t i = 0; i < COLLECTION_SHARDS_MAX; i++) {
+        uint64_t there = 0;
+        if (atomic_compare_exchange_strong(&m->ids[i], &there, id) || there == id) {
+            return;
+        }
+    }
+}
+
+struct query_coverage coverage_of(const struct collection *c, const struct missing_shards *m)
+{
+    struct query_coverage coverage;
+    coverage_begin(&coverage, c);
+    for (size_t i = 0; m != NULL && i < COLLECTION_SHARDS_MAX && m->ids[i] != 0; i++) {
+        for (size_t s = 0; s < c->shards_len; s++) {
+            if (c->shards[s].id == m->ids[i]) {
+                coverage_lose(&coverage, s);
+            }
+        }
+    }
+    coverage_end(&coverage, c);
+    return coverage;
 }
 
 static void write_missing(struct json_writer *w, const void *value)

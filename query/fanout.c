@@ -23,6 +23,8 @@
 #include <assert.h>
 #include <inttypes.h>
 #include <stdatomic.h>
+#include <stdio.h>
+#include <string.h>
 
 /* Of the time that is left so much is kept back for later steps, at most. */
 #define LATER_NS_MAX UINT64_C(500000000)
@@ -33,10 +35,13 @@
 
 uint64_t fanout_deadline(const struct collection *c, const struct query_context *ctx)
 {
+    if (ctx->partial == NULL || c->shards_len == 1) {
+        return ctx->deadline_ns;
+    }
     const uint64_t now_ns = clock_mono_ns(ctx->clock);
     const uint64_t left_ns = ctx->deadline_ns > now_ns ? ctx->deadline_ns - now_ns : 0;
     const uint64_t later_ns = left_ns / 5 < LATER_NS_MAX ? left_ns / 5 : LATER_NS_MAX;
-    return c->shards_len > 1 ? ctx->deadline_ns - later_ns : ctx->deadline_ns;
+    return ctx->deadline_ns - later_ns;
 }
 
 enum shoal_err fanout_init(struct fanout *f, const struct collection *c,
@@ -261,11 +266,49 @@ void fanout_release(struct fanout *f)
     f->reserved_bytes = 0;
 }
 
+/* --- failures --------------------------------------------------------------------------------- */
+
+const char *fanout_reason(const struct fanout *f, size_t shard)
+{
+    char id[32];
+    const char *text = err_why(&f->calls[shard].result.why, f->calls[shard].result.rc);
+    const int len = snprintf(id, sizeof(id), "shard %" PRIu64 ": ", id_of(f, shard));
+    return strncmp(text, id, (size_t)len) == 0 ? text + len : text;
+}
+
+/* Another node that is late while other shards have answered may do better the next time. Any other
+ * timeout blames the request, which would take as long again. */
+static bool is_straggler(const struct fanout *f, size_t shard)
+{
+    bool has_answer = false;
+    for (size_t i = 0; i < f->len; i++) {
+        has_answer = has_answer || (fanout_asked(f, i) && f->calls[i].result.rc == SHOAL_OK);
+    }
+    return has_answer && f->calls[shard].is_remote;
+}
+
+static enum shoal_err name_missing(const struct fanout *f, size_t shard, enum shoal_err rc,
+                                   struct errbuf *why)
+{
+    const bool passes = rc == SHOAL_ENOTLEADER || (rc == SHOAL_ETIMEOUT && is_straggler(f, shard));
+    return err_because(why, ERR_CAUSE_SHARD_MISSING,
+                       err_set(why, passes ? SHOAL_EUNAVAILABLE : rc,
+                               "shard %" PRIu64 " of `%s` did not answer: %s", id_of(f, shard),
+                               f->collection->name, fanout_reason(f, shard)));
+}
+
 enum shoal_err fanout_error(const struct fanout *f, size_t shard, struct errbuf *why)
 {
     const struct shard_answer *r = &f->calls[shard].result;
+    const bool reads = shard_request_reads(f->calls[shard].request.kind);
     enum shoal_err rc = r->rc;
-    if (rc == SHOAL_ECONFLICT && shard_request_reads(f->calls[shard].request.kind)) {
+    if (reads && !fanout_is_refusal(rc)) {
+        if (f->ctx->partial != NULL) { /* The caller may go on without this read. */
+            missing_shards_add(f->ctx->partial, id_of(f, shard));
+        }
+        return name_missing(f, shard, rc, why);
+    }
+    if (reads && rc == SHOAL_ECONFLICT) {
         rc = SHOAL_EUNAVAILABLE;
         if (f->ctx->stats != NULL) {
             atomic_store(&f->ctx->stats->met_split, true);
@@ -313,9 +356,12 @@ enum shoal_err fanout_judge(const struct fanout *f, struct query_coverage *cover
             return fanout_error(f, i, why);
         }
         coverage_lose(coverage, i);
+        if (f->ctx->partial != NULL) {
+            missing_shards_add(f->ctx->partial, id_of(f, i));
+        }
         failed++;
     }
-    if (failed == 0 || (coverage->answered > 0 && !coverage->complete_only)) {
+    if (failed == 0 || (coverage->answered > 0 && f->ctx->partial != NULL)) {
         return SHOAL_OK;
     }
     const enum shoal_err rc = fanout_first_error(f, why);

@@ -23,8 +23,8 @@ struct fanout {
     size_t reserved_bytes; /* of the memory budget, for replies of other nodes */
 };
 
-/* Somewhat before the context's deadline, for a step that other steps follow: when one shard is
- * late, there is still time to finish with the answers of the others. */
+/* The deadline of a step that other steps follow. For a partial result it is somewhat before the
+ * context's: when one shard is late, there is still time to finish with the others' answers. */
 uint64_t fanout_deadline(const struct collection *c, const struct query_context *ctx);
 /* Memory comes from ctx->arena. SHOAL_ENOMEM. */
 enum shoal_err fanout_init(struct fanout *f, const struct collection *c,
@@ -44,14 +44,16 @@ static inline bool fanout_asked(const struct fanout *f, size_t shard)
     return f->calls[shard].begun;
 }
 
-/* The failure of one shard, as the client is to see it: a read that met a split is to be repeated.
- */
+/* Why a shard's call has failed, without the id that a remote channel puts first. */
+const char *fanout_reason(const struct fanout *f, size_t shard);
+/* The failure of one shard, as the client is to see it: a read that met a split is to be repeated,
+ * and one that lacks the shard names it. */
 enum shoal_err fanout_error(const struct fanout *f, size_t shard, struct errbuf *why);
 /* The first failure among the shards asked, with its text in `why`; SHOAL_OK when there is none. */
 enum shoal_err fanout_first_error(const struct fanout *f, struct errbuf *why);
-/* SHOAL_OK when the answers suffice. Shards that failed are noted in `coverage`; it is an error
- * when no shard is left, or when complete_only is set. Without `coverage` any failure is an error.
- * A refusal (below) always is. */
+/* SHOAL_OK when the answers suffice: all have come, or the context accepts a partial result and a
+ * shard is left. Those that failed are noted in `coverage` and in the context. Without `coverage`
+ * any failure is an error, as a refusal (below) always is. */
 enum shoal_err fanout_judge(const struct fanout *f, struct query_coverage *coverage,
                             struct errbuf *why);
 /* True for codes that blame the request and not the shard. They fail the whole request. */

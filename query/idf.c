@@ -8,7 +8,7 @@
 #include <assert.h>
 #include <stdlib.h>
 
-/* Sums over the shards that answer: their rows stand for all. */
+/* In a partial result, the rows of the shards that answer stand for all. */
 static enum shoal_err count_terms(const struct collection *c, const struct query_context *ctx,
                                   const struct shard_count_terms *q, uint64_t *rows,
                                   uint64_t *counts, struct errbuf *why)
@@ -19,19 +19,19 @@ static enum shoal_err count_terms(const struct collection *c, const struct query
                                            .terms = *q };
     SCOPED(fanout_release) struct fanout f = { 0 };
     TRY(fanout_ask_all(&f, c, ctx, &request));
-    size_t answered = 0;
+    struct query_coverage coverage = coverage_of(c, NULL);
+    TRY(fanout_judge(&f, &coverage, why));
     for (size_t s = 0; s < f.len; s++) {
         const struct shard_answer *r = &f.calls[s].result;
         if (r->rc != SHOAL_OK) {
             continue;
         }
-        answered++;
         *rows += r->terms.rows;
         for (size_t i = 0; i < q->len; i++) {
             counts[i] += r->terms.counts[i];
         }
     }
-    return answered > 0 ? SHOAL_OK : fanout_first_error(&f, why);
+    return SHOAL_OK;
 }
 
 /* --- the indices of all vectors --------------------------------------------------------------- */

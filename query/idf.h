@@ -14,7 +14,7 @@ struct idf {
 };
 
 /* Each of vectors[i], of lens[i] words, becomes a scaled copy. SHOAL_ETOOBIG (more different
- * indices than one vector may have), SHOAL_ENOMEM, and what no shard could answer. */
+ * indices than one vector may have), SHOAL_ENOMEM, and those of fanout_judge. */
 SHOAL_MUST_CHECK enum shoal_err idf_scale(const struct collection *c,
                                           const struct query_context *ctx, const struct idf *idf,
                                           const float **vectors, const uint32_t *lens, size_t len,

@@ -157,11 +157,11 @@ enum shoal_err query_matrix(const struct collection *c, const struct query_conte
     if (rc != SHOAL_OK) {
         return rc;
     }
-    out->coverage = sample.coverage;
     drop_bare(&sample, q->space);
-    if (sample.len < 2) {
-        return SHOAL_OK;
+    if (sample.len >= 2) {
+        qsort(sample.hits, sample.len, sizeof(*sample.hits), compare_hits);
+        rc = compare(c, ctx, q, &sample, out, why);
     }
-    qsort(sample.hits, sample.len, sizeof(*sample.hits), compare_hits);
-    return compare(c, ctx, q, &sample, out, why);
+    out->coverage = coverage_of(c, ctx->partial);
+    return rc;
 }

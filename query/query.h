@@ -3,8 +3,9 @@
  * says what the answer covers.
  *
  * With one shard the payloads come along with the hits; with several, a second round asks each
- * shard for its winners. A shard that fails or is late is left out of the answer, which says so
- * (coverage), unless the caller asked for complete answers only.
+ * shard for its winners. A shard that fails or is late fails the read, with an error that names it
+ * and has ERR_CAUSE_SHARD_MISSING. Only where the context has `partial` does a search go on without
+ * the shard, and its coverage says so.
  *
  * A write is split by shard. Each shard applies its part whole or not at all; all parts are checked
  * before the first is sent, so a refusal happens before anything is written, and so it is when the
@@ -20,6 +21,7 @@
 #include "base/arena.h"
 #include "base/clock.h"
 #include "base/err.h"
+#include "base/err_cause.h"
 #include "query/collection.h"
 #include "query/coverage.h"
 #include "query/plan/plan.h"
@@ -52,6 +54,9 @@ struct query_context {
     uint64_t flow; /* whom it takes turns with where it waits (base/flows.h); 0: nobody special */
     struct arena *arena;
     bool latest; /* reads see all that was acknowledged before them, by whichever replica */
+    /* The caller accepts a partial result, and the shards that it lacks are noted here. NULL: a
+     * search needs every shard. */
+    struct missing_shards *partial;
     /* Reads see what it has seen, and it sees what they and writes did. NULL: each read for itself,
      * and of one that takes several steps a later one may see less. */
     struct session *session;
@@ -61,6 +66,19 @@ struct query_context {
     const struct zone_set *zones; /* where the tenant's texts may go; NULL: anywhere */
     struct model_trail *trail;    /* notes the places that models ran at; NULL: not told */
 };
+
+/* Returns whether a call has failed since a shard did not answer. No fallback may hide that. */
+static inline bool query_lacks_shard(enum shoal_err rc, const struct errbuf *why)
+{
+    return rc != SHOAL_OK && err_has_cause(why, ERR_CAUSE_SHARD_MISSING);
+}
+
+/* Returns whether the caller may go on without a read that has failed in this way. */
+static inline bool query_may_skip(const struct query_context *ctx, enum shoal_err rc,
+                                  const struct errbuf *why)
+{
+    return ctx->partial != NULL && query_lacks_shard(rc, why);
+}
 
 /* A search by one vector, the simplest of plans. */
 struct query_search {
@@ -74,7 +92,6 @@ struct query_search {
     float threshold;
     const struct filter *filter; /* NULL: none */
     struct shard_fetch what;
-    bool complete_only; /* fail with SHOAL_EUNAVAILABLE instead of a partial answer */
 };
 
 struct query_shard_trace {

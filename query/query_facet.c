@@ -74,9 +74,6 @@ static const struct shard_request *turn_page(const struct merging *m, struct fac
 static enum shoal_err take_page(struct facet_source *s, struct errbuf *why)
 {
     const struct shard_answer *r = s->page;
-    if (r->rc != SHOAL_OK) {
-        return err_set(why, r->rc, "%s", err_why(&r->why, r->rc));
-    }
     if (r->len > 0 && r->facets[r->len - 1].place.len > PLACE_MAX) {
         return err_set(why, SHOAL_EPROTO, "a shard answered a value without a fit place");
     }
@@ -90,19 +87,18 @@ static enum shoal_err take_page(struct facet_source *s, struct errbuf *why)
 static enum shoal_err read_pages(struct merging *m, struct errbuf *why)
 {
     struct fanout *f = &m->fanout;
-    enum shoal_err rc = SHOAL_OK;
     for (size_t i = 0; i < m->sources_len; i++) {
         struct facet_source *s = &m->sources[i];
         f->requests[i] = !s->asked || is_used_up(s) ? turn_page(m, s) : NULL;
     }
     fanout_run(f);
+    TRY(fanout_first_error(f, why));
     for (size_t i = 0; i < m->sources_len; i++) {
         if (f->requests[i] != NULL) {
-            enum shoal_err one = take_page(&m->sources[i], rc == SHOAL_OK ? why : NULL);
-            rc = rc == SHOAL_OK ? one : rc;
+            TRY(take_page(&m->sources[i], why));
         }
     }
-    return rc;
+    return SHOAL_OK;
 }
 
 /* --- the heap --------------------------------------------------------------------------------- */

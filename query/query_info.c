@@ -82,15 +82,6 @@ static enum shoal_err add_fields(struct query_info *info, const struct shard_ans
     return SHOAL_OK;
 }
 
-/* Why a shard's call has failed, without the id that a remote channel puts first. */
-static const char *failure_of(const struct fanout *f, size_t s)
-{
-    char id[32];
-    const char *text = err_why(&f->calls[s].result.why, f->calls[s].result.rc);
-    const int len = snprintf(id, sizeof(id), "shard %" PRIu64 ": ", f->collection->shards[s].id);
-    return strncmp(text, id, (size_t)len) == 0 ? text + len : text;
-}
-
 enum shoal_err query_info(const struct collection *c, const struct query_context *ctx,
                           struct query_info *out, struct errbuf *why)
 {
@@ -105,7 +96,7 @@ enum shoal_err query_info(const struct collection *c, const struct query_context
     SCOPED(fanout_release) struct fanout f = { 0 };
     TRY(fanout_ask_all(&f, c, ctx, &request));
     out->shards = shards;
-    coverage_begin(&out->coverage, c, false);
+    coverage_begin(&out->coverage, c);
     out->sum.revision = UINT64_MAX;
     size_t worst = f.len; /* of those without an answer */
     for (size_t s = 0; s < f.len; s++) {
@@ -132,14 +123,14 @@ enum shoal_err query_info(const struct collection *c, const struct query_context
     }
     out->sum.status = SHARD_RED;
     snprintf(out->sum.trouble, sizeof(out->sum.trouble), "shard %zu: %.200s", worst,
-             failure_of(&f, worst));
+             fanout_reason(&f, worst));
     if (out->coverage.answered > 0) {
         return SHOAL_OK;
     }
     /* A part of a collection does not know the numbers of its shards. */
     return c->whole != NULL ? fanout_error(&f, worst, why)
                             : err_set(why, fanout_error(&f, worst, NULL), "shard %zu: %s", worst,
-                                      failure_of(&f, worst));
+                                      fanout_reason(&f, worst));
 }
 
 /* --- maintenance ------------------------------------------------------------------------------ */
@@ -156,7 +147,8 @@ enum shoal_err query_maintain(const struct collection *c, const struct query_con
     for (size_t s = 0; s < f.len; s++) {
         const struct shard_answer *r = &f.calls[s].result;
         if (r->rc != SHOAL_OK) {
-            return err_set(why, r->rc, "shard %" PRIu64 ": %s", c->shards[s].id, failure_of(&f, s));
+            return err_set(why, r->rc, "shard %" PRIu64 ": %s", c->shards[s].id,
+                           fanout_reason(&f, s));
         }
     }
     return SHOAL_OK;

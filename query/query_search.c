@@ -20,7 +20,6 @@ struct query_plan query_search_plan(const struct query_search *q, struct query_i
         },
         .offset = q->offset,
         .what = q->what,
-        .complete_only = q->complete_only,
     };
 }
 

@@ -7,8 +7,8 @@
 
 #include <stdlib.h>
 
-/* Sums over the shards that answer: their texts stand for all. While an index is being replaced,
- * shards may cut the query differently, and the words of the first one count. */
+/* In a partial result, the texts of the shards that answer stand for all. While an index is being
+ * replaced, shards may cut the query differently, and the words of the first one count. */
 static enum shoal_err count_words(const struct collection *c, const struct query_context *ctx,
                                   const struct query_text *text, struct shard_words *all,
                                   struct errbuf *why)
@@ -19,15 +19,14 @@ static enum shoal_err count_words(const struct collection *c, const struct query
                                            .words = { .key = text->key, .text = text->text } };
     SCOPED(fanout_release) struct fanout f = { 0 };
     TRY(fanout_ask_all(&f, c, ctx, &request));
+    struct query_coverage coverage = coverage_of(c, NULL);
+    TRY(fanout_judge(&f, &coverage, why));
     bool first = true;
     for (size_t s = 0; s < f.len; s++) {
         const struct shard_answer *r = &f.calls[s].result;
         const struct shard_words *one = &r->words;
         const size_t size = one->len * sizeof(uint64_t);
         if (r->rc != SHOAL_OK) {
-            if (fanout_is_refusal(r->rc)) {
-                return fanout_error(&f, s, why);
-            }
             continue;
         }
         if (first) {
@@ -52,7 +51,7 @@ static enum shoal_err count_words(const struct collection *c, const struct query
             }
         }
     }
-    return first ? fanout_first_error(&f, why) : SHOAL_OK;
+    return SHOAL_OK;
 }
 
 enum shoal_err words_weigh(const struct collection *c, const struct query_context *ctx,

@@ -7,8 +7,7 @@
 
 #include "query/query.h"
 
-/* *out is borrowed from the arena and from the node. Errors as shard_words, and what no shard could
- * answer. */
+/* *out is borrowed from the arena and from the node. Errors as shard_words and fanout_judge. */
 SHOAL_MUST_CHECK enum shoal_err words_weigh(const struct collection *c,
                                             const struct query_context *ctx,
                                             const struct query_text *text, struct shard_text *out,

@@ -242,6 +242,7 @@ static const struct message_row search_rows[] = {
     FIELD(of.search.groups.enough, UINT32_MAX),
     FIELD(of.search.groups.has_all_points, 0),
     FIELD(of.search.params.miss_weight, 0),
+    FIELD(partial, 0),
     RAW_IF_SET(of.search.scorer.lens, of.search.scorer.examples_len),
     RAW_COUNTED(of.search.vector, count_words),
     RAW_IF_SET(of.search.scorer.weights, of.search.scorer.examples_len),

@@ -74,7 +74,8 @@ struct wire_search {
     struct slice collection;
     struct slice using; /* name of the space */
     uint32_t offset;
-    bool complete_only;      /* an error instead of a partial answer */
+    bool partial;            /* The answer may lack shards. */
+    bool complete_only;      /* Its opposite, which only gateways before 0.7.0 read. */
     struct shard_request of; /* search and what; of a collection any space in what.spaces means all
                                 its own, and search.distance nothing */
     struct slice session;

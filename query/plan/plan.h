@@ -127,7 +127,6 @@ struct query_plan {
     const struct shard_groups *groups; /* for a root without prefetches; may be NULL */
     struct shared_scan *shared_scan;   /* query/batch.h; may be NULL */
     struct shard_fetch what;
-    bool complete_only;          /* SHOAL_EUNAVAILABLE instead of a partial answer */
     bool with_prefetches;        /* The report gets what each prefetch has found. */
     struct query_report *report; /* The run fills it (plan_report.h); may be NULL. */
 };

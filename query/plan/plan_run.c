@@ -192,7 +192,7 @@ static enum shoal_err check_node(struct plan_run *run, struct plan_step *step)
 
 /* --- the root's records ----------------------------------------------------------------------- */
 
-/* A winner that is gone by now, or whose shard no longer answers, is left out. */
+/* A winner that is gone by now is left out. In a partial result, so is one whose shard fails. */
 static enum shoal_err fetch_records(struct plan_run *run, struct query_answer *out)
 {
     struct query_records records;
@@ -300,7 +300,7 @@ static enum shoal_err check_and_lay_out(struct plan_run *run)
             return rc;
         }
     }
-    coverage_begin(&run->coverage, run->collection, run->plan->complete_only);
+    coverage_begin(&run->coverage, run->collection);
     return plan__filter_of_answer(run->ctx, &run->plan->root, &run->filter);
 }
 
@@ -344,8 +344,7 @@ done:
     for (size_t i = 0; i < run.steps_len; i++) {
         fanout_release(&run.steps[i].ask.fanout);
     }
-    coverage_end(&run.coverage, c);
-    out->coverage = run.coverage;
+    out->coverage = coverage_of(c, ctx->partial);
     assert(rc != SHOAL_OK || out->len <= plan->root.limit);
     return rc;
 }

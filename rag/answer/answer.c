@@ -275,6 +275,13 @@ static const struct json_key cited_keys[] = {
 };
 static const struct json_type cited_type = { JSON_OBJECT_TYPE(struct answer, cited_keys) };
 
+static const struct json_key ended_keys[] = {
+    { JSON_FIELD_BY(NULL, done_part) },
+    { JSON_FIELD_AS("coverage", struct answer, passages.coverage, coverage_type),
+      .description = "It covers all steps, also those after the first event." },
+};
+static const struct json_type ended_type = { JSON_OBJECT_TYPE(struct answer, ended_keys) };
+
 static const struct json_key error_keys[] = {
     { JSON_FIELD("code", struct answer_event, code),
       .description = "The error's code, as in an error reply." },
@@ -290,7 +297,7 @@ static const struct json_key event_variants[] = {
                        .description = "Any number of these follow the passages." },
     [ANSWER_CITATIONS] = { JSON_FIELD_POINTER("citations", struct answer_event, answer, cited_type),
                            .description = "It follows the text." },
-    [ANSWER_DONE] = { JSON_FIELD_POINTER("done", struct answer_event, answer, done_part),
+    [ANSWER_DONE] = { JSON_FIELD_POINTER("done", struct answer_event, answer, ended_type),
                       .description = "The last event." },
     [ANSWER_ERROR] = { JSON_FIELD_BY("error", error_type),
                        .description = "Ends the stream if an error occurs." },

@@ -19,8 +19,9 @@
 
 bool candidates_can_do_without(enum shoal_err rc, struct errbuf *why)
 {
-    const bool can = rc == SHOAL_EUNAVAILABLE || rc == SHOAL_EUNSUPPORTED || rc == SHOAL_EBUSY ||
-                     rc == SHOAL_ETIMEOUT;
+    const bool can = (rc == SHOAL_EUNAVAILABLE || rc == SHOAL_EUNSUPPORTED || rc == SHOAL_EBUSY ||
+                      rc == SHOAL_ETIMEOUT) &&
+                     !query_lacks_shard(rc, why);
     if (can) {
         err_clear(why);
     }

@@ -9,12 +9,12 @@ enum shoal_err neighbours_find(const struct answer_search *s, const struct passa
     *out = (struct neighbours){ .found = arena_array(arena, 1, sizeof(*out->found)) };
     enum shoal_err rc = out->found == NULL ? SHOAL_ENOMEM : documents_open(&d, why);
     const size_t at = documents_find_chunk(&d, &p->id);
-    if (rc == SHOAL_ENOTFOUND || rc == SHOAL_EUNAVAILABLE ||
-        (rc == SHOAL_OK && at == d.chunks_len)) {
+    const bool is_skipped = query_may_skip(s->ctx, rc, why);
+    if (rc == SHOAL_ENOTFOUND || is_skipped || (rc == SHOAL_OK && at == d.chunks_len)) {
         err_clear(why);
         out->found->list[out->found->len++] = *p;
         out->parts = p->parts;
-        out->has_later = rc == SHOAL_EUNAVAILABLE;
+        out->has_later = is_skipped;
         return SHOAL_OK;
     }
     if (rc != SHOAL_OK) {

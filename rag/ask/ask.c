@@ -284,6 +284,16 @@ static enum shoal_err doubt_units(struct answer_run *a)
     return note(a, "(Not verified: " UNIT_COLUMN_DOUBT ".)");
 }
 
+/* A shard that is missing may have further rows, or a passage that contradicts the answer. */
+static void doubt_partial(struct answer_run *a)
+{
+    struct answer *out = a->out;
+    out->passages.coverage = coverage_of(a->collection, a->ctx->partial);
+    if (coverage_is_partial(&out->passages.coverage)) {
+        out->confidence = fminf(out->confidence, calibration_unverified_max());
+    }
+}
+
 /* An answer is worse while a model that would have read the passages is still on its way. */
 static enum shoal_err note_download(struct answer_run *a)
 {
@@ -379,7 +389,6 @@ static enum shoal_err note_backlog(struct answer_run *a)
 
 static enum shoal_err add_notes(struct answer_run *a)
 {
-    const struct query_coverage *coverage = &a->out->passages.coverage;
     uint64_t done = 0;
     uint64_t total = 0;
     char text[ERRBUF_TEXT_MAX + 64];
@@ -408,13 +417,6 @@ static enum shoal_err add_notes(struct answer_run *a)
     TRY(note_trouble(a));
     TRY(note_unread(a));
     TRY(note_backlog(a));
-    if (coverage->answered < coverage->asked) {
-        snprintf(text, sizeof(text),
-                 "(Only %u of %u parts of the collection could be searched; the answer may lie in "
-                 "another.)",
-                 coverage->answered, coverage->asked);
-        TRY(note(a, text));
-    }
     if (documents_progress(a->ingests, a->collection, answer__now_ns(a), &done, &total) &&
         done < total) { /* The counts are of one round, so only their difference is of interest. */
         snprintf(text, sizeof(text),
@@ -537,6 +539,7 @@ static enum shoal_err show_passages(struct answer_run *a)
     const size_t most = a->draft.cited_len > a->request->limit ? a->draft.cited_len
                                                                : a->request->limit;
     *shown = *a->draft.passages;
+    shown->coverage = coverage_of(a->collection, a->ctx->partial);
     shown->len = shown->len < most ? shown->len : most;
     for (size_t i = 0; i < shown->len; i++) {
         shown->list[i].number = i + 1;
@@ -565,6 +568,7 @@ static enum shoal_err answer_question(struct answer_run *a, bool *begun, struct 
     TRY(doubt_units(a));
     TRY(add_notes(a));
     TRY(note_doubts(a));
+    doubt_partial(a);
     return finish(a);
 }
 

@@ -92,23 +92,13 @@ static bool has_room(const struct answer_draft *to, const struct answer_draft *d
            to->cited_len + d->cited_len + SUBQUESTIONS_MAX <= PASSAGES_MAX;
 }
 
-/* The answer reports the coverage of the search that the fewest shards have answered. */
-static void add_search(struct passages *to, const struct passages *found)
-{
-    if (to->coverage.asked == 0 ||
-        (found->coverage.asked > 0 && found->coverage.answered < to->coverage.answered)) {
-        to->coverage = found->coverage;
-    }
-    to->truncated |= found->truncated;
-}
-
 /* Adds the run's draft, which is for this question. *left_out counts one that finds no room. */
 static enum shoal_err add_draft(struct joined_draft *j, const struct answer_run *a,
                                 struct slice question, size_t *left_out)
 {
     const struct answer_draft *d = &a->draft;
     struct answer_draft *to = &j->draft;
-    add_search(to->passages, d->passages);
+    to->passages->truncated |= d->passages->truncated;
     (void)buf_append_str(&j->understood, j->understood.len > 0 ? " " : "");
     (void)buf_append_slice(&j->understood, a->question);
     if (!answer_draft_answers(d)) {

@@ -319,6 +319,10 @@ static enum shoal_err run_call(struct tool_loop *l, const struct tool_call *call
     if (rc == SHOAL_OK) {
         rc = sources_add_result(&l->sources, call, &result);
     }
+    /* A tool that is only slow has failed by its own deadline, and the answer goes on. */
+    if (rc != SHOAL_ETIMEOUT && query_lacks_shard(rc, s->why) && a->ctx->partial == NULL) {
+        return rc;
+    }
     (void)answer__trace(a, ANSWER_STEP_TOOL, "%s %s: %zu new passages%s%s", call->name.data,
                         call->arguments.data, s->passages.len - known, rc == SHOAL_OK ? "" : "; ",
                         rc == SHOAL_OK ? "" : err_why(s->why, rc));

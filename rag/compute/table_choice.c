@@ -199,7 +199,7 @@ static enum shoal_err ask_stored(struct table_search *s, struct table_candidate 
     enum shoal_err rc = t->whole.columns == 0
                             ? SHOAL_OK
                             : table_list_read(&s->scope, t->whole.columns, &alike, s->why);
-    if (rc == SHOAL_ETOOBIG || rc == SHOAL_EUNAVAILABLE) {
+    if (rc == SHOAL_ETOOBIG || query_may_skip(s->scope.ctx, rc, s->why)) {
         c.state = SOURCE_PARTIAL;
     } else if (rc != SHOAL_OK) {
         return rc;

@@ -117,10 +117,10 @@ enum shoal_err context_add_piece(struct context_text *c, const struct piece *p)
 
 /* --- documents -------------------------------------------------------------------------------- */
 
-/* A hit stays by itself if its document is gone, or if a shard with its neighbours is away. */
+/* A hit stays by itself if its document is gone, or if a partial result lacks its neighbours. */
 static enum shoal_err unless_missing(const struct context_text *c, enum shoal_err rc)
 {
-    if (rc != SHOAL_ENOTFOUND && rc != SHOAL_EUNAVAILABLE) {
+    if (rc != SHOAL_ENOTFOUND && !query_may_skip(c->ctx, rc, c->why)) {
         return rc;
     }
     err_clear(c->why);

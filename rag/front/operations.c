@@ -107,9 +107,9 @@ static const struct operation documents[] = {
     { "change_embedder", "POST", "/v1/collections/{c}/embedder", NEEDS_OPERATOR, OPTION_TIMEOUT,
       SLOW, .handler = &change_embedder_handler },
     { "search_passages", "POST", "/v1/collections/{c}/search", NEEDS_READ,
-      OPTIONS_READ | OPTION_TENANT, READS | SLOW, .handler = &search_passages_handler },
+      OPTIONS_PARTIAL | OPTION_TENANT, READS | SLOW, .handler = &search_passages_handler },
     { "get_context", "POST", "/v1/collections/{c}/context", NEEDS_READ,
-      OPTIONS_READ | OPTION_TENANT, READS | SLOW, .handler = &get_context_handler },
+      OPTIONS_PARTIAL | OPTION_TENANT, READS | SLOW, .handler = &get_context_handler },
     { "grep", "POST", "/v1/collections/{c}/grep", NEEDS_READ, OPTIONS_READ | OPTION_TENANT,
       READS | SLOW, .handler = &grep_handler },
     { "browse", "POST", "/v1/collections/{c}/browse", NEEDS_READ, OPTIONS_READ | OPTION_TENANT,
@@ -144,8 +144,9 @@ static const struct operation documents[] = {
       .handler = &delete_model_check_handler },
 
     /* MCP. A tool is a call of its own operation, with that one's right and limits. */
-    { "mcp", "POST", "/mcp", NEEDS_READ, OPTION_TIMEOUT, READS | FREE | SLOW | GENERATES,
-      .handler = &mcp_handler, .route = rest_mcp, .form = ROUTE_BARE, .tag = "MCP" },
+    { "mcp", "POST", "/mcp", NEEDS_READ, OPTION_TIMEOUT | OPTION_PARTIAL,
+      READS | FREE | SLOW | GENERATES, .handler = &mcp_handler, .route = rest_mcp,
+      .form = ROUTE_BARE, .tag = "MCP" },
 
     /* OpenAI's API */
     { "chat", "POST", "/v1/chat/completions", NEEDS_READ, OPTION_TIMEOUT, READS | SLOW | GENERATES,

@@ -66,7 +66,5 @@ enum shoal_err per_document_find(struct gateway *g, const struct collection *c,
         TRY(filter_build(WHERE_ALL(WHERE(q->filter), WHERE(wide.filter)), ctx->arena,
                          &wide.filter));
         TRY(passages_find(g, c, ctx, &wide, round, why));
-        out->coverage = round->coverage.answered < out->coverage.answered ? round->coverage
-                                                                          : out->coverage;
     }
 }

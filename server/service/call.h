@@ -19,6 +19,7 @@
 /* What the request says beside its body. Zero and empty mean that it says nothing. */
 struct call_options {
     bool latest;  /* The read sees all that was acknowledged before it. */
+    bool partial; /* The search may go on without shards that do not answer. */
     bool wait;    /* The write is answered when every later read sees it. */
     bool no_wait; /* wait=false was given. */
     /* A write that does not wait is answered as soon as it is durable. Otherwise it has a moment to

@@ -43,12 +43,14 @@ enum option_flag {
     OPTION_OFFSET = 2048,
     OPTION_FORCE = 4096,
     /* Only routes under /v1 may take it. An earlier version ignores it on the others. */
-    OPTION_TENANT = 8192
+    OPTION_TENANT = 8192,
+    OPTION_PARTIAL = 16384
 };
-#define OPTIONS_LEN 14
+#define OPTIONS_LEN 15
 #define OPTIONS_WRITE (OPTION_WAIT | OPTION_ORDERING | OPTION_TIMEOUT)
 #define OPTIONS_READ (OPTION_TIMEOUT | OPTION_CONSISTENCY)
-#define OPTIONS_SEARCH (OPTIONS_READ | OPTION_TRACE)
+#define OPTIONS_PARTIAL (OPTIONS_READ | OPTION_PARTIAL)
+#define OPTIONS_SEARCH (OPTIONS_PARTIAL | OPTION_TRACE)
 #define OPTIONS_PAGE (OPTION_TIMEOUT | OPTION_LIMIT | OPTION_OFFSET)
 /* The name of the option 1 << i. */
 extern const char *const option_names[OPTIONS_LEN];

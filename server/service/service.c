@@ -315,9 +315,19 @@ static enum shoal_err try_work(struct call *call, service_work_fn *work)
     return work_in_memory(call, work);
 }
 
+static enum shoal_err allow_partial(struct call *call)
+{
+    if (call->options.partial && (call->operation->options & OPTION_PARTIAL) != 0) {
+        call->ctx.partial = arena_array(call->arena, 1, sizeof(*call->ctx.partial));
+        TRY_ALLOC(call->ctx.partial);
+    }
+    return SHOAL_OK;
+}
+
 static enum shoal_err run_work(struct call *call, service_work_fn *work)
 {
     TRY(enter(call));
+    TRY(allow_partial(call));
     call->lap_ns = clock_mono_ns(call->ctx.clock);
     enum shoal_err rc = try_work(call, work);
     while (retries(call, rc)) {

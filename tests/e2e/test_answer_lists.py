@@ -216,6 +216,6 @@ def test_a_procedure_is_whole_while_another_shard_is_away(tmp_path):
         )
         other.kill()
         body = {"question": "How do I replace the filter?"}
-        answer = server.ok("POST", "/v1/collections/c/ask", body, timeout=scaled(60))
+        answer = server.ok("POST", "/v1/collections/c/ask?partial=true", body, timeout=scaled(60))
     assert answer["coverage"]["shards_answered"] == 1
     assert all(step in answer["answer"] for step in STEPS)

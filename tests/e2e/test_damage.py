@@ -158,12 +158,8 @@ def check_collection(server, name):
             refused(status, answer)
             whole = False
             continue
-        coverage = answer["coverage"]
         check_points(answer["result"]["points"])
-        if coverage["shards_answered"] == coverage["shards_asked"]:
-            assert answer["result"]["points"][0]["id"] == i
-        else:
-            whole = False
+        assert answer["result"]["points"][0]["id"] == i
     status, answer = server.call("GET", path)
     if status != 200:
         refused(status, answer)

@@ -97,12 +97,13 @@ static void search(struct fixture *f, struct collection_shard shards[SHARDS])
                                               .shards_len = SHARDS,
                                               .shards = shards,
                                               .keyed = shards[0].key != NULL };
-    const struct query_context ctx = { .clock = clock_real(),
-                                       .deadline_ns = UINT64_MAX,
-                                       .arena = &f->arena };
+    struct missing_shards missing = { 0 };
+    const struct query_context ctx = {
+        .clock = clock_real(), .deadline_ns = UINT64_MAX, .partial = &missing, .arena = &f->arena
+    };
     const struct shard_query q = { .vector = vector, .k = K };
     assert_int_equal(collection_new(&config, &f->collection), SHOAL_OK);
-    coverage_begin(&f->coverage, f->collection, false);
+    coverage_begin(&f->coverage, f->collection);
     assert_int_equal(ask_search(&f->ask, f->collection, &ctx, &q, &(struct shard_fetch){ 0 }),
                      SHOAL_OK);
     fanout_run(&f->ask.fanout);

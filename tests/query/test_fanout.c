@@ -258,6 +258,9 @@ static void test_time_is_kept_back_for_the_steps_that_follow(void **state)
     struct clock_manual clock;
     clock_manual_init(&clock, SECOND_NS);
     struct query_context ctx = { .clock = &clock.clock, .deadline_ns = 2 * SECOND_NS };
+    assert_int_equal(fanout_deadline(f->collection, &ctx), 2 * SECOND_NS); /* It needs them all. */
+    struct missing_shards missing = { 0 };
+    ctx.partial = &missing;
     assert_int_equal(fanout_deadline(f->collection, &ctx), 2 * SECOND_NS - SECOND_NS / 5);
     ctx.deadline_ns = 60 * SECOND_NS; /* half a second is enough for all of them */
     assert_int_equal(fanout_deadline(f->collection, &ctx), 60 * SECOND_NS - SECOND_NS / 2);

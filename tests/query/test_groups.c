@@ -212,11 +212,13 @@ static void test_a_shard_that_brings_no_values_is_told(void **state)
     }
     struct query_groups q = by("g", 3, 2);
     m->forgets = 2;
+    struct missing_shards missing = { 0 };
+    m->ctx.partial = &missing;
     const struct query_grouped got = run(m, &q);
     assert_int_equal(got.len, 2);
     assert_int_equal(got.coverage.asked, MODEL_SHARDS);
     assert_int_equal(got.coverage.answered, MODEL_SHARDS - 1);
-    q.plan.complete_only = true;
+    m->ctx.partial = NULL;
     assert_int_equal(query_group(m->collection, &m->ctx, &q, &none, &m->why), SHOAL_EUNAVAILABLE);
 }
 

@@ -487,6 +487,8 @@ static void test_nothing_found_is_scored_no_further(void **state)
 static void test_a_lost_shard_shows_in_the_coverage(void **state)
 {
     struct fixture *f = *state;
+    struct missing_shards missing = { 0 };
+    f->ctx.partial = &missing;
     const struct query_node prefetch[] = { nearest(&to_up, 30), nearest(&to_down, 30) };
     struct query_plan plan = { .root = { .kind = QUERY_RRF,
                                          .rrf_k = 2,
@@ -497,7 +499,7 @@ static void test_a_lost_shard_shows_in_the_coverage(void **state)
     const struct query_answer a = run(f, &plan);
     assert_int_equal(a.coverage.asked, SHARDS);
     assert_int_equal(a.coverage.answered, SHARDS - 1);
-    plan.complete_only = true;
+    f->ctx.partial = NULL;
     struct query_answer none;
     assert_int_equal(query_run(f->collection, &f->ctx, &plan, &none, &f->why), SHOAL_EUNAVAILABLE);
 }
@@ -506,6 +508,8 @@ static void test_a_lost_shard_shows_in_the_coverage(void **state)
 static void test_a_shard_lost_after_the_search_shows_too(void **state)
 {
     struct fixture *f = *state;
+    struct missing_shards missing = { 0 };
+    f->ctx.partial = &missing;
     struct query_plan plan = { .root = nearest(&to_up, 12) };
     struct query_answer none;
     plan.root.mmr.asked = true;
@@ -515,9 +519,9 @@ static void test_a_shard_lost_after_the_search_shows_too(void **state)
     assert_in_range(a.len, 1, 11);
     assert_int_equal(a.coverage.asked, SHARDS);
     assert_int_equal(a.coverage.answered, SHARDS - 1);
-    plan.complete_only = true;
+    f->ctx.partial = NULL;
     assert_int_equal(query_run(f->collection, &f->ctx, &plan, &none, &f->why), SHOAL_EUNAVAILABLE);
-    plan.complete_only = false;
+    f->ctx.partial = &missing;
     f->scripts[0]->forgets = f->scripts[2]->forgets = true;
     assert_int_equal(query_run(f->collection, &f->ctx, &plan, &none, &f->why), SHOAL_EUNAVAILABLE);
 }

@@ -231,6 +231,8 @@ static void test_search_merges_and_fetches_the_winners(void **state)
 static void test_a_failing_shard_is_left_out_and_counted(void **state)
 {
     struct fixture *f = *state;
+    struct missing_shards missing = { 0 };
+    f->ctx.partial = &missing;
     deal_hits(f, 12);
     f->scripts[1]->rc = SHOAL_EUNAVAILABLE;
     struct query_search q = search();
@@ -242,15 +244,18 @@ static void test_a_failing_shard_is_left_out_and_counted(void **state)
         assert_int_not_equal(
             collection_shard_of(f->collection, &f->collection->groups[0], &a.hits[i].id), 1);
     }
-    q.complete_only = true;
+    f->ctx.partial = NULL;
     assert_int_equal(query_search(f->collection, &f->ctx, &q, &a, &f->why), SHOAL_EUNAVAILABLE);
-    assert_non_null(strstr(f->why.text, "2 of 3 shards answered"));
+    assert_non_null(strstr(f->why.text, "2 of 3 shards answered: shard 101 of `"));
+    assert_true(query_lacks_shard(SHOAL_EUNAVAILABLE, &f->why));
 }
 
 /* There is time left to fetch the records of the others. */
 static void test_a_late_shard_is_left_out(void **state)
 {
     struct fixture *f = *state;
+    struct missing_shards missing = { 0 };
+    f->ctx.partial = &missing;
     deal_hits(f, 12);
     f->scripts[SHARDS - 1]->late = true; /* the last: they are asked one after the other here */
     f->ctx.deadline_ns = clock_mono_ns(clock_real()) + 1000000000u;
@@ -259,6 +264,24 @@ static void test_a_late_shard_is_left_out(void **state)
     assert_int_equal(query_search(f->collection, &f->ctx, &q, &a, &f->why), SHOAL_OK);
     assert_int_equal(a.coverage.answered, SHARDS - 1);
     assert_true(a.len > 0 && a.hits[0].payload.len > 0);
+}
+
+static void test_no_failure_of_a_shard_gives_a_partial_answer_unasked(void **state)
+{
+    static const enum shoal_err failures[] = { SHOAL_EBUSY, SHOAL_ENOMEM, SHOAL_ENOTLEADER,
+                                               SHOAL_ECORRUPT, SHOAL_ETIMEOUT };
+    struct fixture *f = *state;
+    const struct query_search q = search();
+    struct query_answer a;
+    deal_hits(f, 12);
+    for (size_t i = 0; i < 2 * sizeof(failures) / sizeof(failures[0]); i++) {
+        const enum shoal_err rc = failures[i / 2];
+        f->scripts[1]->rc = i % 2 == 0 ? rc : SHOAL_OK;
+        f->scripts[1]->fetch_rc = rc;
+        assert_int_equal(query_search(f->collection, &f->ctx, &q, &a, &f->why),
+                         rc == SHOAL_ETIMEOUT ? rc : SHOAL_EUNAVAILABLE);
+        assert_non_null(strstr(f->why.text, "shard 101 of `"));
+    }
 }
 
 static void test_no_shard_at_all_is_an_error(void **state)
@@ -301,6 +324,8 @@ static void test_a_winner_deleted_meanwhile_is_dropped(void **state)
 static void test_a_shard_that_loses_its_records_lowers_the_coverage(void **state)
 {
     struct fixture *f = *state;
+    struct missing_shards missing = { 0 };
+    f->ctx.partial = &missing;
     deal_hits(f, 12);
     struct point_id first = point_id_num(1);
     size_t lost = collection_shard_of(f->collection, &f->collection->groups[0], &first);
@@ -320,6 +345,8 @@ static void test_a_shard_that_loses_its_records_lowers_the_coverage(void **state
 static void test_shards_lost_in_different_steps_add_up(void **state)
 {
     struct fixture *f = *state;
+    struct missing_shards missing = { 0 };
+    f->ctx.partial = &missing;
     deal_hits(f, 12);
     f->scripts[1]->rc = SHOAL_EUNAVAILABLE;
     f->scripts[2]->fetch_rc = SHOAL_EUNAVAILABLE;
@@ -332,7 +359,7 @@ static void test_shards_lost_in_different_steps_add_up(void **state)
     assert_int_equal(a.coverage.missing[1], 102);
     assert_int_equal(a.coverage.missing[2], 0);
     struct query_coverage c;
-    coverage_begin(&c, f->collection, false);
+    coverage_begin(&c, f->collection);
     coverage_lose(&c, 1);
     coverage_lose(&c, 1);
     coverage_join(&c, &a.coverage);
@@ -546,6 +573,7 @@ int main(void)
         CASE(test_search_merges_and_fetches_the_winners),
         CASE(test_a_failing_shard_is_left_out_and_counted),
         CASE(test_a_late_shard_is_left_out),
+        CASE(test_no_failure_of_a_shard_gives_a_partial_answer_unasked),
         CASE(test_no_shard_at_all_is_an_error),
         CASE(test_a_refusal_by_one_shard_fails_the_request),
         CASE(test_a_winner_deleted_meanwhile_is_dropped),

@@ -83,10 +83,10 @@ static enum shoal_err read_address(struct rpc_request *r)
             r->scope.is_brief = is_true;
         } else if (slice_is(a->name, "relay") && is_flag) {
             r->is_relayed = is_true;
-        } else if (!slice_is(a->name, "timeout")) {
+        } else if (!slice_is(a->name, "timeout") && !slice_is(a->name, "partial")) {
             return err_refuse(&r->call->base.why,
                               "/mcp takes the query arguments collection=NAME, write=true, "
-                              "brief=true and timeout=SECONDS");
+                              "brief=true, partial=true and timeout=SECONDS");
         }
     }
     return SHOAL_OK;

@@ -31,7 +31,7 @@ static void find_gaps(const struct tool_run *c, struct result_gaps *out)
 {
     const struct call *call = &c->base;
     out->len = 0;
-    if (call->coverage.answered < call->coverage.asked) {
+    if (coverage_is_partial(&call->coverage)) {
         (void)snprintf(out->shards, sizeof(out->shards),
                        "Only %u of %u shards answered; more may lie in others.",
                        call->coverage.answered, call->coverage.asked);

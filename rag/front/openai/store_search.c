@@ -216,9 +216,6 @@ static enum shoal_err look_up(struct call *sub, void *arg)
     struct passages *found = arena_array(sub->arena, 1, sizeof(*found));
     TRY_ALLOC(found);
     TRY(sub->operation->handler->run(sub, &l->passages, found));
-    if (found->coverage.answered < found->coverage.asked) {
-        return err_set(&sub->why, SHOAL_EUNAVAILABLE, "a shard of the store does not answer");
-    }
     for (size_t i = 0; i < found->len && found->list[i].relevance >= l->query->threshold; i++) {
         struct store_hit hit = { .passage = found->list[i], .store = sub->names[0] };
         struct json_value v;

@@ -182,7 +182,7 @@ static enum shoal_err search_passages(struct call *call, const void *request, vo
         TRY(excerpt_choose_all(q->text, found, call->arena));
     }
     char note[BACKLOG_NOTE_MAX];
-    call->coverage = found->coverage;
+    call->coverage = coverage_of(call->part, call->ctx.partial);
     const char *problem = found->rerank_problem.len > 0 ? found->rerank_problem.data : "";
     if (backlog_note(&found->backlog, note)) {
         /* If the embedder has failed too, its cause is enough. */
@@ -285,6 +285,7 @@ static enum shoal_err get_context(struct call *call, const void *request, void *
     TRY(context_add_hits(c, out->hits.list, out->hits.len,
                          q.is_unlimited ? CONTEXT_HITS_FIRST : q.limit, r->max_tokens));
     c->out = NULL;
+    call->coverage = coverage_of(call->part, call->ctx.partial);
     out->tokens = prompt_count_tokens(buf_slice(&text));
     out->left_out = c->left_out;
     if (c->passages.len == 0 && c->left_out > 0) {
@@ -460,6 +461,7 @@ enum shoal_err service_ask(struct call *call, const struct ask_request *request,
     }
     TRY(rc);
     TRY(relay.rc);
+    call->coverage = out->passages.coverage;
     return granted.instructions.len > 0 && out->step != ANSWER_STEP_WRITE && !out->abstained
                ? call_warn(call, "%s", ASK_UNINSTRUCTED_TEXT)
                : SHOAL_OK;

@@ -210,10 +210,12 @@ enum shoal_err tool_run(struct tool_run *c, const struct tool_scope *scope)
     call->ctx.session = request->ctx.session;
     call->deadline_is_given = request->deadline_is_given || request->options.timeout_s > 0;
     call->request_bytes = request->request_bytes;
+    call->options.partial = request->options.partial && c->question == NULL;
     if (c->question != NULL) {
         c->also = tool_document(c->tool);
         call->request_bytes = 0;
         call->options.latest = request->options.latest;
+        call->ctx.partial = request->ctx.partial; /* What a tool lacks, the answer lacks. */
         call->is_streaming = true; /* A second run would have the same part, and fail again. */
     }
     if (c->bounds.deadline_ns > 0) {

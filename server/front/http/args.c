@@ -92,6 +92,7 @@ static enum shoal_err take_option(size_t index, struct slice v, struct call_opti
         return take_bool(v, name, &out->wait, why);
     case OPTION_TRACE: return take_bool(v, name, &out->trace, why);
     case OPTION_PER_COLLECTION: return take_bool(v, name, &out->per_collection, why);
+    case OPTION_PARTIAL: return take_bool(v, name, &out->partial, why);
     case OPTION_FORCE: return take_bool(v, name, &out->force, why);
     case OPTION_ORDERING: return check_ordering(v, why);
     case OPTION_PRIORITY: out->priority = v; return check_priority(v, why);
@@ -117,11 +118,25 @@ static bool is_own(const struct http_request *req)
     return req->segments_len > 0 && slice_is(req->segments[0], "v1");
 }
 
+static enum shoal_err take_partial_field(const struct http_request *req, unsigned known,
+                                         struct call_options *out, struct errbuf *why)
+{
+    struct slice v;
+    if ((known & OPTION_PARTIAL) == 0 || !http_request_field(req, PARTIAL_FIELD, &v)) {
+        return SHOAL_OK;
+    }
+    out->partial = slice_is(v, "true");
+    return out->partial || slice_is(v, "false")
+               ? SHOAL_OK
+               : err_refuse(why, "header " PARTIAL_FIELD ": must be true or false");
+}
+
 enum shoal_err rest_args_parse(const struct http_request *req, unsigned known,
                                struct call_options *out, struct errbuf *why)
 {
     *out = (struct call_options){ 0 };
     unsigned seen = 0;
+    TRY(take_partial_field(req, known, out, why));
     for (size_t i = 0; i < req->args_len; i++) {
         struct slice name = req->args[i].name;
         size_t a = 0;

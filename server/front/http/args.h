@@ -19,6 +19,9 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+/* The argument `partial` as a header field, for gRPC and for clients that cannot add arguments. */
+#define PARTIAL_FIELD "Shoal-Partial"
+
 /* `known`: enum option_flag, or-ed. SHOAL_EINVAL and SHOAL_EVALIDATION name the argument. */
 SHOAL_MUST_CHECK enum shoal_err rest_args_parse(const struct http_request *req, unsigned known,
                                                 struct call_options *out, struct errbuf *why);

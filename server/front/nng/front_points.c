@@ -69,8 +69,7 @@ static enum shoal_err search(struct call *base)
                     .params = q->params,
                     .has_threshold = q->has_threshold,
                     .threshold = q->threshold,
-                    .what.with_payload = msg->of.what.with_payload,
-                    .complete_only = msg->complete_only },
+                    .what.with_payload = msg->of.what.with_payload },
     };
     struct shard_answer answer;
     const enum shoal_err rc = points_search(base, &request, &answer);
@@ -96,6 +95,7 @@ static enum shoal_err decode(struct points_call *call, struct slice *credential)
         base->names[0] = call->search.collection;
         base->session = call->search.session;
         base->options.latest = call->search.of.fresh.latest;
+        base->options.partial = call->search.partial;
     }
     base->request_bytes = call->frame->head.len + call->frame->raw.len;
     base->ctx.trace_id = call->frame->trace_id;

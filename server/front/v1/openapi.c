@@ -91,7 +91,7 @@ static const struct json_key envelope_keys[] = {
       .description = "`accepted` if the work continues after the reply." },
     { JSON_FIELD_BY("time", json_f64_type), .description = "The seconds that the request took." },
     { JSON_FIELD_BY_OPT("coverage", coverage_type),
-      .description = "With `shards_missing`, a shard did not answer and the result is partial." },
+      .description = "A search has `shards_missing` only if `partial` was asked for." },
     { JSON_FIELD_BY_OPT("truncated", json_u64_type),
       .description = "How many texts were too long for a model to read whole." },
     { JSON_FIELD_BY_OPT("warning", json_slice_type),

@@ -152,6 +152,10 @@ static const struct parameter options[] = {
     { .type = &json_bool_type, .description = "Removes the node even if it still has shards." },
     { .type = &json_slice_type,
       .description = "Restricts the request to the documents of this tenant, as its key would." },
+    { .type = &json_bool_type,
+      .description = "With `true`, a search goes on without the shards that do not answer, and "
+                     "`coverage` names them. Otherwise it fails with 503. The header "
+                     "`Shoal-Partial` does the same." },
 };
 static_assert(sizeof(options) / sizeof(options[0]) == OPTIONS_LEN, "each option is described");
 

@@ -255,6 +255,7 @@ static enum shoal_err run(struct fixture *f, route_fn *handle, const char *body)
                                     .fields_len = 1 };
     const struct call_options options = { .wait = f->call.base.options.wait,
                                           .timeout_s = f->call.base.options.timeout_s };
+    struct missing_shards *partial = f->call.base.ctx.partial;
     static const struct caller trusted = { .kind = CALLER_OPERATOR };
     f->call = (struct rest_call){ .base = { .caller = &trusted,
                                             .names = { f->segments[1], f->segments[3] },
@@ -270,6 +271,7 @@ static enum shoal_err run(struct fixture *f, route_fn *handle, const char *body)
     f->call.base.ctx = (struct query_context){ .clock = clock_real(),
                                                .deadline_ns = clock_mono_ns(clock_real()) +
                                                               60000000000u,
+                                               .partial = partial,
                                                .arena = &f->arena };
     json_writer_init(&f->call.w, &f->body);
     return handle(&f->call);
@@ -354,6 +356,9 @@ static void test_an_answer_tells_what_it_covers(void **state)
     struct fixture *f = *state;
     put_some(f);
     f->scripts[1]->rc = SHOAL_EUNAVAILABLE;
+    assert_int_equal(run(f, rest_query_points, "{\"query\":[1,2]}"), SHOAL_EUNAVAILABLE);
+    struct missing_shards missing = { 0 };
+    f->call.base.ctx.partial = &missing;
     assert_int_equal(run(f, rest_query_points, "{\"query\":[1,2]}"), SHOAL_OK);
     assert_int_equal(f->call.base.coverage.asked, SHARDS);
     assert_int_equal(f->call.base.coverage.answered, SHARDS - 1);
