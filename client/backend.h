@@ -21,6 +21,12 @@ struct backend_terms {
     uint32_t timeout_ms;
 };
 
+/* How a handle reads. */
+struct backend_reading {
+    bool latest;  /* shoal_read_latest */
+    bool partial; /* shoal_partial */
+};
+
 struct backend_ops {
     /* A route of the HTTP API without HTTP. *json by mem_alloc, terminated. */
     enum shoal_err (*call)(struct backend *b, const char *method, const char *path,
@@ -30,7 +36,7 @@ struct backend_ops {
                              const struct shoal_points *points, const uint8_t op_id[16],
                              struct backend_terms terms, struct errbuf *why);
     enum shoal_err (*search)(struct backend *b, const char *collection,
-                             const struct shoal_search *search, bool latest,
+                             const struct shoal_search *search, struct backend_reading how,
                              struct backend_terms terms, struct shoal_hits **out,
                              struct errbuf *why);
     /* A route whose answer comes in pieces; each goes to `piece`, which may end it. While the

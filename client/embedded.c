@@ -173,7 +173,7 @@ static enum shoal_err search(struct call *base)
 }
 
 static enum shoal_err embedded_search(struct backend *b, const char *collection,
-                                      const struct shoal_search *s, bool latest,
+                                      const struct shoal_search *s, struct backend_reading how,
                                       struct backend_terms terms, struct shoal_hits **out,
                                       struct errbuf *why)
 {
@@ -181,7 +181,8 @@ static enum shoal_err embedded_search(struct backend *b, const char *collection,
     struct embedded_call call = { .search = s, .hits = out };
     struct arena arena;
     begin_call(e, &call.base, e->service->search, &arena, collection, terms);
-    call.base.options.latest = latest;
+    call.base.options.latest = how.latest;
+    call.base.options.partial = how.partial;
     return make_call(&call.base, terms.key, search, why);
 }
 

@@ -360,14 +360,13 @@ static enum shoal_err take_hits(struct slice json, const char *vector_name, stru
 }
 
 static enum shoal_err http_search(struct backend *b, const char *collection,
-                                  const struct shoal_search *search, bool latest,
+                                  const struct shoal_search *search, struct backend_reading how,
                                   struct backend_terms terms, struct shoal_hits **out,
                                   struct errbuf *why)
 {
     char path[HANDLE_PATH_MAX];
     SCOPED(buf_release) struct buf body = buf_make(HANDLE_BODY_MAX);
-    TRY(handle__path(path, collection,
-                     latest ? "/points/query?consistency=majority" : "/points/query", why));
+    TRY(handle__read_path(path, collection, "/points/query", how, why));
     TRY(print_search(search, &body));
     SCOPED(release_exchange)
     struct http_exchange r = {

@@ -32,11 +32,17 @@ struct shoal {
     char *key;          /* the credential; NULL: none */
     size_t own_key_at;  /* The bytes before this one name whom it acts for (wire/acting.h). */
     atomic_bool latest; /* shoal_read_latest */
+    bool partial;       /* shoal_partial */
 };
 
 static inline struct backend_terms handle__terms(const struct shoal *db, uint32_t timeout_ms)
 {
     return (struct backend_terms){ db->key, timeout_ms };
+}
+
+static inline struct backend_reading handle__reading(struct shoal *db)
+{
+    return (struct backend_reading){ atomic_load(&db->latest), db->partial };
 }
 
 /* Returns the handle with the rights of its own key. It borrows all, and is not closed. */
@@ -49,6 +55,9 @@ int handle__finish(enum shoal_err rc, const struct errbuf *from, char *why);
 /* "/collections/<name><rest>", the name percent-encoded. SHOAL_EINVAL: no name, or too long. */
 enum shoal_err handle__path(char out[HANDLE_PATH_MAX], const char *name, const char *rest,
                             struct errbuf *why);
+/* As handle__path, with the query arguments that say how to read. */
+enum shoal_err handle__read_path(char out[HANDLE_PATH_MAX], const char *name, const char *rest,
+                                 struct backend_reading how, struct errbuf *why);
 /* Calls a route and gives the parsed answer (json_free) with its "result". */
 enum shoal_err handle__call_path(struct shoal *db, const char *method, const char *path,
                                  const struct buf *body, struct json_doc **doc,

@@ -117,8 +117,7 @@ int shoal_search(struct shoal *db, const char *collection, const struct shoal_se
         return handle__finish(
             err_set(&err, SHOAL_EINVAL, "a search needs a collection and a vector"), &err, why);
     }
-    enum shoal_err rc = db->backend->ops->search(db->backend, collection, &s,
-                                                 atomic_load(&db->latest),
+    enum shoal_err rc = db->backend->ops->search(db->backend, collection, &s, handle__reading(db),
                                                  handle__terms(db, db->timeout_ms), out, &err);
     return handle__finish(rc, &err, why);
 }

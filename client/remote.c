@@ -156,7 +156,7 @@ static enum shoal_err remote_upsert(struct backend *b, const char *collection,
 }
 
 static enum shoal_err search_once(struct remote *r, const char *collection,
-                                  const struct shoal_search *search, bool latest,
+                                  const struct shoal_search *search, struct backend_reading how,
                                   struct backend_terms terms, struct shoal_hits **out,
                                   struct errbuf *why)
 {
@@ -167,7 +167,9 @@ static enum shoal_err search_once(struct remote *r, const char *collection,
         .using = slice_from_str(search->vector_name),
         .session = slice_from_str(e.session),
         .credential = slice_from_str(terms.key),
-        .of = { .fresh.latest = latest,
+        .partial = how.partial,
+        .complete_only = !how.partial,
+        .of = { .fresh.latest = how.latest,
                 .filter_json = slice_from_str(search->filter),
                 .what = { .with_payload = search->with_payload,
                           .spaces = search->with_vector ? 1 : 0 },
@@ -189,13 +191,13 @@ static enum shoal_err search_once(struct remote *r, const char *collection,
 }
 
 static enum shoal_err remote_search(struct backend *b, const char *collection,
-                                    const struct shoal_search *search, bool latest,
+                                    const struct shoal_search *search, struct backend_reading how,
                                     struct backend_terms terms, struct shoal_hits **out,
                                     struct errbuf *why)
 {
     struct remote *r = (struct remote *)b;
-    const enum shoal_err rc = search_once(r, collection, search, latest, terms, out, why);
-    return is_unknown_here(r, rc, why) ? search_once(r, collection, search, latest, terms, out, why)
+    const enum shoal_err rc = search_once(r, collection, search, how, terms, out, why);
+    return is_unknown_here(r, rc, why) ? search_once(r, collection, search, how, terms, out, why)
                                        : rc;
 }
 

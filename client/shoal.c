@@ -125,8 +125,12 @@ static enum shoal_err derive(const struct shoal *db, struct buf *acting, struct 
     SCOPED(mem_free) struct shoal *other = mem_alloc(sizeof(*other));
     *out = NULL;
     TRY_ALLOC(other);
-    *other = (struct shoal){ db->backend, db->clock, db->rand, db->timeout_ms,
-                             .own_key_at = len + db->own_key_at };
+    *other = (struct shoal){ db->backend,
+                             db->clock,
+                             db->rand,
+                             db->timeout_ms,
+                             .own_key_at = len + db->own_key_at,
+                             .partial = db->partial };
     (void)buf_append_slice(acting, slice_from_str(db->key));
     TRY(buf_cstr(acting) == NULL ? acting->failed : SHOAL_OK);
     other->key = acting->len > 0 ? buf_detach(acting, &len) : NULL;
@@ -143,6 +147,16 @@ int shoal_share(struct shoal *db, uint32_t timeout_ms, struct shoal **out, char 
         (*out)->timeout_ms = timeout_ms > 0 ? timeout_ms : DEFAULT_TIMEOUT_MS;
     }
     return handle__finish(rc, NULL, why);
+}
+
+int shoal_partial(struct shoal *db, struct shoal **out, char *why)
+{
+    const int status = shoal_share(db, db->timeout_ms, out, why);
+    if (status == SHOAL_E_OK) {
+        (*out)->partial = true;
+        shoal_read_latest(*out, atomic_load(&db->latest));
+    }
+    return status;
 }
 
 static void add_name(struct buf *acting, const char *field, const char *name)
@@ -262,14 +276,16 @@ enum shoal_err handle__call(struct shoal *db, const char *method, const char *na
     return rc == SHOAL_OK ? handle__call_path(db, method, path, body, doc, result, why) : rc;
 }
 
-/* The path of a read, whose argument says how new its answer must be. */
-static enum shoal_err read_path(struct shoal *db, char out[HANDLE_PATH_MAX], const char *name,
-                                const char *rest, struct errbuf *why)
+enum shoal_err handle__read_path(char out[HANDLE_PATH_MAX], const char *name, const char *rest,
+                                 struct backend_reading how, struct errbuf *why)
 {
     char whole[HANDLE_PATH_MAX];
-    const char *latest = strchr(rest, '?') != NULL ? "&consistency=majority"
-                                                   : "?consistency=majority";
-    (void)snprintf(whole, sizeof(whole), "%s%s", rest, atomic_load(&db->latest) ? latest : "");
+    (void)snprintf(whole, sizeof(whole), "%s%s%s", rest, how.latest ? "&consistency=majority" : "",
+                   how.partial ? "&partial=true" : "");
+    char *first = strpbrk(whole, "?&");
+    if (first != NULL) {
+        *first = '?';
+    }
     return handle__path(out, name, whole, why);
 }
 
@@ -279,7 +295,7 @@ enum shoal_err handle__read(struct shoal *db, const char *name, const char *rest
 {
     char path[HANDLE_PATH_MAX];
     *doc = NULL;
-    const enum shoal_err rc = read_path(db, path, name, rest, why);
+    const enum shoal_err rc = handle__read_path(path, name, rest, handle__reading(db), why);
     return rc == SHOAL_OK ? handle__call_path(db, "POST", path, body, doc, result, why) : rc;
 }
 
@@ -458,7 +474,7 @@ static enum shoal_err get_context(struct shoal *db, const char *collection,
     SCOPED(buf_release) struct buf body = buf_make(HANDLE_BODY_MAX);
     char path[3 + HANDLE_PATH_MAX] = "/v1";
     struct json_value result;
-    TRY(read_path(db, path + 3, collection, "/context", why));
+    TRY(handle__read_path(path + 3, collection, "/context", handle__reading(db), why));
     TRY_PREFIX(json_parse(slice_from_str(q->filter != NULL ? q->filter : "{}"), &filter, why), why,
                "filter");
     TRY(JSON_BUILD(&body, KV("text", slice_from_str(q->text)),
@@ -544,7 +560,7 @@ int shoal_ask_with(struct shoal *db, const char *collection, const char *json_re
     struct errbuf err = { 0 };
     const char *route = (flags & SHOAL_ASK_TRACE) != 0 ? "/ask?trace=true" : "/ask";
     char path[3 + HANDLE_PATH_MAX] = "/v1";
-    enum shoal_err rc = read_path(db, path + 3, collection, route, &err);
+    enum shoal_err rc = handle__read_path(path + 3, collection, route, handle__reading(db), &err);
     if (rc != SHOAL_OK) {
         return handle__finish(rc, &err, why);
     }

@@ -90,6 +90,10 @@ int shoal_open_with_generator(const char *url, const struct shoal_options *optio
 /* Another handle to what `db` has open, with its own timeout (0: 30,000 ms). Each is closed by
  * itself, in any order; a directory is free again after the last. */
 int shoal_share(struct shoal *db, uint32_t timeout_ms, struct shoal **out, char *why);
+/* As shoal_share, with the timeout of `db`. Through the new handle, shoal_search, shoal_context and
+ * shoal_ask go on without shards that do not answer, and their results say how many did. Through
+ * any other they fail with SHOAL_E_UNAVAILABLE. */
+int shoal_partial(struct shoal *db, struct shoal **out, char *why);
 
 /* Whom a backend acts for. No name may be empty. */
 struct shoal_user {
@@ -214,7 +218,7 @@ struct shoal_hits {
     size_t len;
     const struct shoal_hit *hits; /* best first */
     uint32_t shards_asked;
-    uint32_t shards_answered; /* fewer than asked: a partial answer */
+    uint32_t shards_answered; /* fewer than asked only through shoal_partial */
 };
 
 int shoal_search(struct shoal *db, const char *collection, const struct shoal_search *search,

@@ -63,6 +63,18 @@ static bool take_consistency(struct cli *cli)
     return cli->latest || strcmp(name, "one") == 0;
 }
 
+static int open_handle(struct cli *cli, const char *url, const struct shoal_options *settings,
+                       char *why)
+{
+    int status = shoal_open(url, settings, &cli->db, why);
+    if (status == SHOAL_E_OK && config_bool(cli->options, "partial")) {
+        struct shoal *whole = cli->db;
+        status = shoal_partial(whole, &cli->db, why);
+        shoal_close(whole);
+    }
+    return status;
+}
+
 static int run_on_url(struct cli *cli, const struct cli_command *command)
 {
     const char *url = config_string(cli->options, "url");
@@ -78,7 +90,7 @@ static int run_on_url(struct cli *cli, const struct cli_command *command)
             "%s: no database is there; `collection create`, `ingest` and `import` make one", url);
         return cli_fail(why);
     }
-    if (shoal_open(url, &settings, &cli->db, why) != SHOAL_E_OK) {
+    if (open_handle(cli, url, &settings, why) != SHOAL_E_OK) {
         return cli_fail(why);
     }
     shoal_read_latest(cli->db, cli->latest);

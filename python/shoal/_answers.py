@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any, Callable
 
 from . import _download, _library
 from ._arrays import to_json
-from ._connection import FILE, Connection
+from ._connection import FILE, Connection, reading
 from ._library import Events, Why, check, lib
 from ._missed_keys import warn_if_nothing_matched
 from .errors import Canceled, Error, InvalidRequest, NotFound, Unavailable
@@ -37,6 +37,7 @@ class AnswerStream(Iterator[str]):
         connect: Callable[[], tuple[Connection, str]],
         request: Mapping[str, Any],
         trace: bool = False,
+        partial: bool = False,
     ) -> None:
         """``connect`` gives the connection and the collection. It may wait, as a folder's does."""
         self._question = _question_of(request)
@@ -56,7 +57,7 @@ class AnswerStream(Iterator[str]):
                 return tell(event)
 
             callback, name, why = _library.OnAnswer(on_event), collection.encode(), Why()
-            with _explained(connection, collection), connection as handle:
+            with _explained(connection, collection), reading(connection, partial) as handle:
                 check(lib.shoal_ask_with(handle, name, body, flags, callback, None, why), why)
             warn_if_nothing_matched(connection, collection, request.get("filter"), seen)
 

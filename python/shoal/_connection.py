@@ -14,6 +14,7 @@ import os
 import threading
 import warnings
 import weakref
+from collections.abc import Iterator
 from ctypes import byref, c_void_p
 from typing import Any
 
@@ -37,7 +38,25 @@ def _answer(handle: c_void_p, function: str, *words: bytes | None) -> Any:
         lib.shoal_text_free(answer)
     if "warning" in reply:
         warnings.warn(reply["warning"], stacklevel=2)
-    return reply.get("result")
+    result = reply.get("result")
+    if isinstance(result, dict) and "passages" in result and "coverage" in reply:
+        result.setdefault("coverage", reply["coverage"])
+    return result
+
+
+@contextlib.contextmanager
+def reading(connection: Connection, partial: bool) -> Iterator[c_void_p]:
+    """The handle for one search, which with ``partial`` may go on without some shards."""
+    with connection as whole:
+        if not partial:
+            yield whole
+            return
+        handle, why = Handle(), Why()
+        check(lib.shoal_partial(whole, byref(handle), why), why)
+        try:
+            yield handle
+        finally:
+            lib.shoal_close(handle)
 
 
 def _status(handle: c_void_p) -> Any:

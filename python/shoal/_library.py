@@ -216,6 +216,7 @@ SIGNATURES: dict[str, tuple[Any, list[Any]]] = {
         [Handle, c_char_p, POINTER(Id), c_size_t, c_bool, c_bool, POINTER(POINTER(Hits)), Why],
     ),
     "shoal_hits_free": (None, [POINTER(Hits)]),
+    "shoal_partial": (c_int, [Handle, POINTER(Handle), Why]),
     "shoal_ask_with": (c_int, [Handle, c_char_p, c_char_p, c_uint32, OnAnswer, c_void_p, Why]),
     "shoal_add": (
         c_int,

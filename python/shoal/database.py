@@ -26,7 +26,7 @@ from ._arrays import (
     to_json,
     to_point_ids,
 )
-from ._connection import Connection
+from ._connection import Connection, reading
 from ._documents import DocumentWriting, _key, _parts
 from ._erasure import DocumentErasure, TenantErasure
 from ._library import Why, check, interruptible, lib, text
@@ -45,6 +45,7 @@ from .results import (
     Points,
     Snapshot,
     Snapshots,
+    has_every_shard,
 )
 
 if TYPE_CHECKING:
@@ -111,6 +112,7 @@ class Collection(EmbedderChanges, DocumentErasure, DocumentReading, DocumentWrit
         rerank_depth: int | None = None,
         shard_key: ShardKey | None = None,
         per_document: int | None = None,
+        partial: bool = False,
     ) -> Passages:
         """Finds passages by meaning and by words.
 
@@ -121,15 +123,19 @@ class Collection(EmbedderChanges, DocumentErasure, DocumentReading, DocumentWrit
         :param weights: factors for "vectors", "words", "name" and "reranker"; each is 1 by default.
         :param rerank_depth: has the model read so many passages whole, up to 64.
         :param per_document: gives at most so many passages of each document.
+        :param partial: goes on without shards that do not answer, instead of raising
+            ``Unavailable``. The result's ``is_complete`` tells whether all did.
         """
         body = _request(filter, weights, rerank_depth, rerank=rerank, per_document=per_document)
         body.update(text=query, **_key(shard_key))
         found: list[dict[str, Any]] = []
         filter = body.get("filter")  # in its long form
         counts: Counter[tuple[str, str | None]] = Counter()
+        is_complete = True
         while True:
             body["limit"] = min(limit - len(found), PASSAGES_MAX)
-            result = self._call("POST", "/search", body)
+            result = self._call("POST", "/search" + _arguments(partial), body)
+            is_complete = is_complete and has_every_shard(result)
             if result.get("truncated") and not found:
                 warnings.warn(QUERY_CUT, stacklevel=2)
             page = result["passages"]
@@ -144,7 +150,9 @@ class Collection(EmbedderChanges, DocumentErasure, DocumentReading, DocumentWrit
             body["filter"] = {"must": [filter] if filter else [], "must_not": [seen, *full]}
         if len(found) > PASSAGES_MAX:
             found.sort(key=lambda p: -p["relevance"])
-        return Passages.of({**p, "number": n} for n, p in enumerate(found, 1))
+        passages = Passages.of({**p, "number": n} for n, p in enumerate(found, 1))
+        passages.is_complete = is_complete
+        return passages
 
     def context(
         self,
@@ -158,6 +166,7 @@ class Collection(EmbedderChanges, DocumentErasure, DocumentReading, DocumentWrit
         rerank_depth: int | None = None,
         shard_key: ShardKey | None = None,
         show_metadata: Sequence[str] | None = None,
+        partial: bool = False,
     ) -> Context:
         """Fills a budget of tokens with the best passages, as numbered text for your own model.
 
@@ -168,7 +177,7 @@ class Collection(EmbedderChanges, DocumentErasure, DocumentReading, DocumentWrit
         """
         body = _request(filter, weights, rerank_depth, rerank=rerank, limit=limit)
         body.update(text=query, max_tokens=max_tokens, **_key(shard_key), **_shown(show_metadata))
-        result = self._call("POST", "/context", body)
+        result = self._call("POST", "/context" + _arguments(partial), body)
         if result.get("truncated"):
             warnings.warn(QUERY_CUT, stacklevel=2)
         return Context.of(result)
@@ -188,6 +197,7 @@ class Collection(EmbedderChanges, DocumentErasure, DocumentReading, DocumentWrit
         weights: Mapping[str, float] | None = None,
         rerank_depth: int | None = None,
         show_metadata: Sequence[str] | None = None,
+        partial: bool = False,
     ) -> AnswerStream:
         """Answers a question piece by piece::
 
@@ -199,7 +209,7 @@ class Collection(EmbedderChanges, DocumentErasure, DocumentReading, DocumentWrit
         request.update(asked, **_key(shard_key), **_shown(show_metadata))
         request.update({"instructions": instructions} if instructions else {})
         request.update({"answer_text": answer_text} if answer_text else {})
-        return AnswerStream(lambda: (self._connected(), self.name), request, trace)
+        return AnswerStream(lambda: (self._connected(), self.name), request, trace, partial)
 
     def ask(
         self,
@@ -216,6 +226,7 @@ class Collection(EmbedderChanges, DocumentErasure, DocumentReading, DocumentWrit
         weights: Mapping[str, float] | None = None,
         rerank_depth: int | None = None,
         show_metadata: Sequence[str] | None = None,
+        partial: bool = False,
     ) -> Answer:
         """Answers a question from the documents, with citations.
 
@@ -230,6 +241,7 @@ class Collection(EmbedderChanges, DocumentErasure, DocumentReading, DocumentWrit
         :param trace: whether the answer's ``trace`` lists the steps that were taken.
         :param weights: as for ``search``, and so is ``rerank_depth``.
         :param show_metadata: the fields of the metadata that a language model reads.
+        :param partial: as for ``search``. An answer that lacks a shard is never verified.
         """
         with self.stream(
             question,
@@ -244,6 +256,7 @@ class Collection(EmbedderChanges, DocumentErasure, DocumentReading, DocumentWrit
             weights=weights,
             rerank_depth=rerank_depth,
             show_metadata=show_metadata,
+            partial=partial,
         ) as stream:
             return stream.answer
 
@@ -341,11 +354,13 @@ class Collection(EmbedderChanges, DocumentErasure, DocumentReading, DocumentWrit
         score_threshold: float | None = None,
         ef: int = 0,
         exact: bool = False,
+        partial: bool = False,
     ) -> Points:
         """Finds the points nearest to a vector.
 
         :param ef: how thoroughly the index is searched; 0 is the collection's own setting.
         :param exact: compares with all vectors instead of using the index.
+        :param partial: as for ``search``.
         """
         rows = Matrix(vector)
         if rows.len != 1:
@@ -366,7 +381,8 @@ class Collection(EmbedderChanges, DocumentErasure, DocumentReading, DocumentWrit
 
         def run() -> Points:
             hits, why = POINTER(_library.Hits)(), Why()
-            with _explained(self._connection, self.name), self._connection as handle:
+            connection = self._connection
+            with _explained(connection, self.name), reading(connection, partial) as handle:
                 check(lib.shoal_search(handle, self.name.encode(), search, byref(hits), why), why)
             return _take(hits, rows.dim)
 
@@ -619,6 +635,10 @@ def _request(
     filter = _filters.for_documents(filter)
     given.update(filter=filter or None, weights=dict(weights or {}) or None, rerank_depth=depth)
     return {name: value for name, value in given.items() if value is not None}
+
+
+def _arguments(partial: bool) -> str:
+    return "?partial=true" if partial else ""
 
 
 def _shown(fields: Sequence[str] | None) -> dict[str, Any]:

@@ -81,6 +81,11 @@ def _known(kind: Callable[..., T], values: Mapping[str, Any]) -> T:
     return kind(**{name: value for name, value in values.items() if name in names})
 
 
+def has_every_shard(result: Mapping[str, Any]) -> bool:
+    """Whether a result of the HTTP API is complete, by its ``coverage``."""
+    return not result.get("coverage", {}).get("shards_missing")
+
+
 # --- documents ----------------------------------------------------------------------------------
 
 
@@ -137,6 +142,9 @@ class Passage:
 class Passages(Table[Passage]):
     """Passages, the best first."""
 
+    #: False if a search with ``partial=True`` lacks a shard: there may be better ones.
+    is_complete: bool = True
+
     @classmethod
     def of(cls, answer: Iterable[Mapping[str, Any]]) -> Passages:
         return cls(_known(Passage, p) for p in answer)
@@ -155,10 +163,13 @@ class Context:
     left_out: int = 0
     #: The first passage alone exceeds the budget, so only a part of it is given.
     cut: bool = False
+    #: False if it was made with ``partial=True``, and lacks a shard.
+    is_complete: bool = True
 
     @classmethod
     def of(cls, result: Mapping[str, Any]) -> Context:
-        return _known(cls, {**result, "passages": Passages.of(result["passages"])})
+        passages = Passages.of(result["passages"])
+        return _known(cls, {**result, "passages": passages, "is_complete": has_every_shard(result)})
 
     def __str__(self) -> str:
         return self.text
@@ -305,6 +316,8 @@ class Answer:
     cost: float | None = None
     #: The citations and marks, by their places in the text.
     annotations: tuple[Annotation, ...] = ()
+    #: False if it was asked with ``partial=True``, and lacks a shard.
+    is_complete: bool = True
 
     @classmethod
     def of(cls, question: str, events: Iterable[Mapping[str, Any]]) -> Answer:
@@ -332,6 +345,7 @@ class Answer:
             tokens=told.get("timings", {}).get("tokens", 0),
             cost=told.get("cost"),
             annotations=tuple(_known(Annotation, a) for a in told.get("annotations", ())),
+            is_complete=has_every_shard(told),
         )
 
     def to_dict(self) -> dict[str, Any]:
@@ -525,7 +539,7 @@ class Point:
 class Points(Table[Point]):
     """Points, the best first. In a data frame the payload's members are columns."""
 
-    #: False when a shard did not answer: there may be better ones.
+    #: False if a search with ``partial=True`` lacks a shard: there may be better ones.
     is_complete: bool = True
 
     def rows(self, payload_prefix: str = "") -> list[dict[str, Any]]:

@@ -12,6 +12,7 @@ from shoald import BIN, Shoald, processes, scaled, until
 
 DIM = 16
 POINTS = 600
+PARTIAL = "/collections/c/points/query?partial=true"
 LOST_NODE_SECONDS = scaled(2)
 KNOWN_SECONDS = scaled(0.5)  # where it is known already that a node does not answer
 HEALED_SECONDS = scaled(10)  # that it heals is the point; a busy machine takes its time
@@ -56,7 +57,7 @@ def wait_for_all_shards(node, query):
     """The first answer that covers them all."""
     begin = time.monotonic()
     while True:
-        status, answer = node.call("POST", "/collections/c/points/query", query)
+        status, answer = node.call("POST", PARTIAL, query)
         assert status == 200, answer
         if answer["coverage"]["shards_answered"] == answer["coverage"]["shards_asked"]:
             return answer
@@ -105,18 +106,19 @@ def test_a_lost_node_gives_a_partial_answer_that_says_so_and_heals(cluster):
     q = vectors(13, 1)[0]
     # The deadline is the default, a minute: a lost node must not be waited for so long.
     for _ in range(3):
-        seconds, status, answer = timed(cluster[0], "POST", "/collections/c/points/query",
+        seconds, status, answer = timed(cluster[0], "POST", PARTIAL,
                                         {"query": q, "limit": 10, "params": {"exact": True}})
         assert status == 200, answer
         assert_one_is_missing(answer)
         assert len(answer["result"]["points"]) == 10
         assert seconds < LOST_NODE_SECONDS
     told = subprocess.run([BIN / "shoal", "--url", f"http://{cluster[0].http}", "--vector", str(q),
-                           "search", "c"], capture_output=True, text=True, check=True,
+                           "search", "c", "--partial"], capture_output=True, text=True, check=True,
                           timeout=scaled(60))
     assert "1 of 3 shards did not answer" in told.stderr
-    # Counting, scrolling and writing need every shard: an error, not a wrong answer.
+    # All else needs every shard: an error, not a wrong answer.
     for method, path, body in (
+            ("POST", "/collections/c/points/query", {"query": q}),
             ("POST", "/collections/c/points/count", {}),
             ("POST", "/collections/c/points/scroll", {"limit": 5}),
             ("PUT", "/collections/c/points?wait=true",
@@ -137,18 +139,18 @@ def test_a_hung_node_is_waited_for_once_and_heals(cluster):
     write = {"points": [{"id": i, "vector": data[i], "payload": {"n": i}} for i in range(50)]}
     with cluster[2].standing_still():
         # The deadline is the default, a minute.
-        seconds, status, answer = timed(cluster[0], "POST", "/collections/c/points/query", query)
+        seconds, status, answer = timed(cluster[0], "POST", PARTIAL, query)
         assert status == 200, answer
         missing = assert_one_is_missing(answer)
         assert seconds < scaled(5)
         for _ in range(20):
-            seconds, status, answer = timed(cluster[0], "POST", "/collections/c/points/query",
-                                            query)
+            seconds, status, answer = timed(cluster[0], "POST", PARTIAL, query)
             assert status == 200, answer
             assert assert_one_is_missing(answer) == missing
             assert len(answer["result"]["points"]) == 10
             assert seconds < KNOWN_SECONDS
-        for method, path, body in (("POST", "/collections/c/points/count", {}),
+        for method, path, body in (("POST", "/collections/c/points/query", query),
+                                   ("POST", "/collections/c/points/count", {}),
                                    ("PUT", "/collections/c/points?wait=true", write)):
             seconds, status, answer = timed(cluster[0], method, path, body)
             assert status == 503, answer
@@ -164,7 +166,7 @@ def test_searches_go_on_while_the_only_catalog_is_away(tmp_path):
     with processes(tmp_path, 2) as nodes:
         fill(nodes[1])
         nodes[0].kill()
-        seconds, status, answer = timed(nodes[1], "POST", "/collections/c/points/query",
+        seconds, status, answer = timed(nodes[1], "POST", PARTIAL,
                                         {"query": vectors(17, 1)[0], "limit": 5})
         assert status == 200 and answer["coverage"]["shards_answered"] > 0
         assert seconds < LOST_NODE_SECONDS
@@ -220,7 +222,7 @@ def test_searches_that_wait_for_a_node_hold_up_no_other(tmp_path):
             def is_answered_beside_them():
                 """A node that stands still is soon given up, so a slow machine tries again."""
                 with second.standing_still():
-                    far = [pool.submit(first.call, "POST", "/collections/c/points/query", query)
+                    far = [pool.submit(first.call, "POST", PARTIAL, query)
                            for _ in range(clients)]
                     until(lambda: in_flight(first) > clients or any(f.done() for f in far))
                     first.ok("POST", "/collections/near/points/query", query)

@@ -78,7 +78,7 @@ int nearest_search(struct cli *cli)
         (void)cli_report(err_prefix(&why, rc, "--vector"), &why);
         return CLI_USAGE;
     }
-    CLI_TRY(cli_call(cli, "POST /collections/{collection}/points/query{consistency}",
+    CLI_TRY(cli_call(cli, "POST /collections/{collection}/points/query{consistency}{partial}",
                      JSON_KVS(KV("query", json_root(doc)), nearest_limit(cli),
                               KV_BOOL("with_payload", true), cli_shard_key(cli), cli_filter(cli)),
                      &reply));

@@ -396,6 +396,7 @@ static void print_event(struct printed_answer *a, struct json_value v)
         print_cited(a, v);
     } else if (slice_is(type, "done")) {
         print_end(a, v);
+        cli_hint_missing_shards(v);
     }
 }
 

@@ -86,7 +86,7 @@ static char *relay(const struct relayed_request *q, struct shoal *db, const char
                    struct errbuf *why)
 {
     char name[CLI_PATH_MAX];
-    char target[CLI_PATH_MAX + 96];
+    char target[CLI_PATH_MAX + 128];
     char text[SHOAL_WHY_MAX];
     char *reply = NULL;
     const bool is_bound = collection != NULL && cli_escape(name, sizeof(name), collection);
@@ -96,7 +96,8 @@ static char *relay(const struct relayed_request *q, struct shoal *db, const char
         /* The server ends a second earlier, so that its result still arrives. */
         (void)snprintf(timeout, sizeof(timeout), "&timeout=%u", (cli->timeout_ms / 1000) - 1);
     }
-    (void)snprintf(target, sizeof(target), "/mcp?relay=true%s%s%s%s%s", timeout,
+    (void)snprintf(target, sizeof(target), "/mcp?relay=true%s%s%s%s%s%s", timeout,
+                   config_bool(cli->options, "partial") ? "&partial=true" : "",
                    config_bool(cli->options, "write") ? "&write=true" : "",
                    config_bool(cli->options, "brief") ? "&brief=true" : "",
                    is_bound ? "&collection=" : "", is_bound ? name : "");

@@ -66,6 +66,11 @@ static const struct {
     { "{snapshot}", add_plain, "no snapshot has such a name; see `shoal snapshot list`" },
 };
 
+static char argument_mark(const struct buf *path)
+{
+    return memchr(path->data, '?', path->len) == NULL ? '?' : '&';
+}
+
 /* Sets *refusal to what is reported if the path becomes too long. */
 static enum shoal_err fill(const struct cli *cli, struct slice name, struct buf *path,
                            const char **refusal, struct errbuf *why)
@@ -74,13 +79,19 @@ static enum shoal_err fill(const struct cli *cli, struct slice name, struct buf 
         (void)buf_append_str(path, cli->latest ? "?consistency=majority" : "");
         return SHOAL_OK;
     }
+    if (slice_is(name, "{partial}")) {
+        if (config_bool(cli->options, "partial") && path->failed == SHOAL_OK) {
+            (void)buf_printf(path, "%cpartial=true", argument_mark(path));
+        }
+        return SHOAL_OK;
+    }
     if (slice_is(name, "{owner}")) {
         const char *tenant = config_string(cli->options, "tenant");
         if (tenant == NULL || path->failed != SHOAL_OK) {
             return SHOAL_OK;
         }
         *refusal = "the tenant's name is too long";
-        (void)buf_printf(path, "%ctenant=", memchr(path->data, '?', path->len) == NULL ? '?' : '&');
+        (void)buf_printf(path, "%ctenant=", argument_mark(path));
         return tenant[0] == '\0' || add_escaped(path, tenant)
                    ? SHOAL_OK
                    : err_set(why, SHOAL_EINVAL, "%s", *refusal);

@@ -2,8 +2,8 @@
  *
  * A route is a method and a path, such as "PUT /v1/tenants/{tenant}". The placeholders
  * {collection}, {name}, {model}, {tenant}, {key} and {snapshot} stand for the command's subject,
- * which each checks and escapes in its own way. {consistency} and {owner} add --consistency and
- * --tenant to the query. A body is made by JSON_KVS, or is NULL.
+ * which each checks and escapes in its own way. {consistency}, {partial} and {owner} add
+ * --consistency, --partial and --tenant to the query. A body is made by JSON_KVS, or is NULL.
  *
  * Threads: any; the calls block. */
 #ifndef SHOAL_CLIENT_CLI_REQUEST_H

@@ -208,7 +208,7 @@ static int run_search(struct cli *cli)
     if (vector != NULL) {
         return nearest_search(cli);
     }
-    struct search_call call = search_call_of(cli, CLI_POST("/search{consistency}"));
+    struct search_call call = search_call_of(cli, CLI_POST("/search{consistency}{partial}"));
     return search(&call, JSON_KVS(KV("text", cli->words[1]), nearest_limit(cli),
                                   cli_option(cli, "rerank", "rerank"), search_tuning(cli)));
 }
@@ -231,7 +231,7 @@ const struct cli_command cli_search_command = {
 
 static int run_context(struct cli *cli)
 {
-    struct search_call call = { .cli = cli, .route = CLI_POST("/context{consistency}") };
+    struct search_call call = { .cli = cli, .route = CLI_POST("/context{consistency}{partial}") };
     if (cli->words_len != 2) {
         return cli_usage("context NAME TEXT [--max-tokens N]");
     }
