@@ -1,4 +1,5 @@
 // Calls the server's HTTP API with the user's key. The key lasts as long as the browser's tab.
+import { params } from "./route.js";
 
 const KEY = "shoal.key";
 
@@ -7,10 +8,12 @@ export class ApiError extends Error {
   /**
    * @param {number} status
    * @param {string} message
+   * @param {boolean} lacksShard
    */
-  constructor(status, message) {
+  constructor(status, message, lacksShard = false) {
     super(message);
     this.status = status;
+    this.lacksShard = lacksShard;
   }
 }
 
@@ -92,15 +95,22 @@ export function parseJson(text) {
  * @param {string} body
  */
 function refusal(status, body) {
+  let lacksShard = false;
   let detail = body || `The server answered with the status ${status}.`;
   try {
     const reply = JSON.parse(body);
     detail = reply.status?.error ?? reply.error?.message ?? body;
+    lacksShard = reply.status?.cause === "shard_missing";
   } catch {
     // The reason has come as plain text.
   }
   if (status === 401) keyEvents.dispatchEvent(new CustomEvent("refused", { detail }));
-  return new ApiError(status, detail);
+  return new ApiError(status, detail, lacksShard);
+}
+
+/** Whether the address lets searches go on without shards that do not answer. */
+export function acceptsPartial() {
+  return params().get("partial") === "true";
 }
 
 function noAnswer() {
@@ -117,7 +127,11 @@ export async function send(method, target, { body, signal } = {}) {
   const response = await fetch(target, {
     method,
     signal,
-    headers: { "Content-Type": "application/json", ...(await freshKeyHeader()) },
+    headers: {
+      "Content-Type": "application/json",
+      ...(acceptsPartial() && { "Shoal-Partial": "true" }),
+      ...(await freshKeyHeader()),
+    },
     body: JSON.stringify(body),
     cache: "no-store",
   }).catch((error) => {
@@ -130,6 +144,11 @@ export async function send(method, target, { body, signal } = {}) {
 /** It emits "partial" when a reply lacks the data of shards, and "pending" when passages lack vectors. */
 export const coverageEvents = new EventTarget();
 
+/** @param {{ coverage?: { shards_missing?: number[] } }} reply */
+function noteCoverage(reply) {
+  if (reply.coverage?.shards_missing) coverageEvents.dispatchEvent(new Event("partial"));
+}
+
 /**
  * Sends a request, and returns the result in its reply.
  * @template T
@@ -140,7 +159,7 @@ export const coverageEvents = new EventTarget();
  */
 export async function call(method, target, options) {
   const reply = parseJson(await (await send(method, target, options)).text());
-  if (reply.coverage?.shards_missing) coverageEvents.dispatchEvent(new Event("partial"));
+  noteCoverage(reply);
   if (reply.result?.backlog && reply.warning) {
     coverageEvents.dispatchEvent(new CustomEvent("pending", { detail: reply.warning }));
   }
@@ -169,7 +188,10 @@ export async function* events(response) {
     const lines = (rest + piece).split("\n");
     rest = lines.pop() ?? "";
     for (const line of lines) {
-      if (line.startsWith("data: ")) yield JSON.parse(line.slice("data: ".length));
+      if (!line.startsWith("data: ")) continue;
+      const event = JSON.parse(line.slice("data: ".length));
+      if (event.type === "done") noteCoverage(event);
+      yield event;
     }
   }
 }

@@ -18,7 +18,7 @@ import { requestsScreen } from "./requests.js";
 import { followLink, go, link, params, refresh, remember } from "./route.js";
 import { searchScreen } from "./search.js";
 import { signInScreen } from "./sign_in.js";
-import { button, empty, iconButton, messageOf, refill, select, toast, toastArea } from "./widgets.js";
+import { button, empty, iconButton, messageOf, partialOffer, refill, select, toast, toastArea } from "./widgets.js";
 
 const TITLES = { ask: "Ask", documents: "Documents", search: "Search", operate: "Operate", api: "API" };
 /** @typedef {keyof typeof TITLES} Screen */
@@ -143,7 +143,7 @@ async function loadScreen(screen, view) {
 function failedScreen(error) {
   // A person without rights gets no sidebar, and must be able to choose another account.
   const leave = !sidebar.hasChildNodes() && currentSession() && button("Sign out", signOut);
-  const actions = [button("Try again", refresh), leave];
+  const actions = [button("Try again", refresh), partialOffer(error), leave];
   const reason = empty("warning", "This cannot be shown", messageOf(error), actions);
   return [h("h1.unseen", {}, "Error"), reason];
 }

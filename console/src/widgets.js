@@ -1,6 +1,8 @@
 // The small parts that several screens are made of.
+import { acceptsPartial, ApiError } from "./api.js";
 import { fill, h, icon } from "./dom.js";
 import { json } from "./format.js";
+import { amended } from "./route.js";
 
 /** @import { Icon } from "./dom.js" */
 
@@ -18,9 +20,19 @@ export function notice(tone, ...children) {
   return h("div.notice", { class: tone, role: tone === "bad" && "alert" }, sign, h("div", {}, children));
 }
 
+/**
+ * Returns a link that shows the screen without the missing shards, if those have caused the error.
+ * @param {unknown} error
+ */
+export function partialOffer(error) {
+  const helps = error instanceof ApiError && error.lacksShard && !acceptsPartial();
+  return helps && h("a.button", { href: amended({ partial: "true" }) }, "Accept a partial result");
+}
+
 /** @param {unknown} error */
 export function failure(error) {
-  return notice("bad", messageOf(error));
+  const offer = partialOffer(error);
+  return notice("bad", messageOf(error), offer && [" ", offer]);
 }
 
 const toasts = h("div.toasts", { role: "status" });
