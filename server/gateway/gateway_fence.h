@@ -14,8 +14,8 @@ SHOAL_MUST_CHECK enum shoal_err gateway_check_drop(struct gateway *g, struct sli
 /* Waits until no former shard of a collection of this name can acknowledge a write. */
 SHOAL_MUST_CHECK enum shoal_err gateway_await_fences(struct gateway *g, struct slice name,
                                                      uint64_t deadline_ns, struct errbuf *why);
-/* Waits while `init_from` fills it (server/background/unfinished_copy.h), which would undo a write.
- * With a deadline of 0 it never blocks. */
+/* Waits while `init_from` fills it (server/background/unfinished_copy.h), which would undo a write,
+ * and leave points out of a read. With a deadline of 0 it never blocks. */
 SHOAL_MUST_CHECK enum shoal_err gateway_await_copy(struct gateway *g, struct slice name,
                                                    uint64_t deadline_ns, struct errbuf *why);
 /* Raises the cluster version now if the catalog's leader is about to, so that a new cluster's first

@@ -2,6 +2,7 @@
 
 #include "base/digest.h"
 #include "base/memory_budget.h"
+#include "base/scope.h"
 #include "base/warning.h"
 #include "server/gateway/gateway_config.h"
 #include "server/gateway/gateway_fence.h"
@@ -63,8 +64,12 @@ enum shoal_err call_collection(struct call *call, struct collection **out)
         if (rc == SHOAL_OK && call->options.tenant.len > 0) {
             rc = caller_narrow(call->options.tenant, call->arena, &call->collection, &call->why);
         }
-        if (rc == SHOAL_OK && call->operation->right == NEEDS_WRITE) {
+        if (rc == SHOAL_OK &&
+            (call->operation->right == NEEDS_WRITE || operation_reads_points(call->operation))) {
             rc = gateway_await_copy(call->gateway, name, 0, &call->why); /* It may be that new. */
+        }
+        if (rc != SHOAL_OK) { /* A second call must not find it. */
+            collection_unref(TAKE(call->collection));
         }
     }
     if (rc == SHOAL_OK && call->collection->has_readers &&

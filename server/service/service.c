@@ -273,19 +273,27 @@ static enum shoal_err wake(struct call *call)
                                : SHOAL_EBUSY;
 }
 
-/* A collection can be dropped or replaced during its copy, which then fails. */
+/* During its copy a collection can be described. It can also be dropped or replaced, and the copy
+ * then fails. */
 static enum shoal_err await_copy(struct call *call)
 {
     const struct slice name = call_collection_name(call);
-    if (name.len == 0 || has_flag(call, OPERATION_READS | OPERATION_LETS_SLEEP) ||
-        gateway_await_copy(call->gateway, name, 0, NULL) == SHOAL_OK) {
+    const bool waits = operation_reads_points(call->operation) ||
+                       !has_flag(call, OPERATION_READS | OPERATION_LETS_SLEEP);
+    if (name.len == 0 || !waits || gateway_await_copy(call->gateway, name, 0, NULL) == SHOAL_OK) {
         return SHOAL_OK;
     }
+    if (!call_may_wait(call)) {
+        return SHOAL_EBUSY;
+    }
     SCOPED(turnstile_leave) struct turnstile *place = NULL;
-    TRY(call_may_wait(call)
-            ? turnstile_enter(hash64(name.data, name.len), 1, "init_from", call->ctx.clock,
-                              call->ctx.deadline_ns, &place, &call->why)
-            : SHOAL_EBUSY);
+    const enum shoal_err rc = turnstile_enter(hash64(name.data, name.len), 1, "init_from",
+                                              call->ctx.clock, call->ctx.deadline_ns, &place,
+                                              &call->why);
+    if (rc != SHOAL_OK && rc != SHOAL_ETIMEOUT) { /* A late call gets the refusal of the first. */
+        return rc;
+    }
+    err_clear(&call->why);
     return gateway_await_copy(call->gateway, name, call->ctx.deadline_ns, &call->why);
 }
 

@@ -258,3 +258,28 @@ def test_writes_wait_for_the_copy_at_every_gateway(cluster):
         deleting.result()
     assert [p["payload"] for p in a.ok("POST", f"{path}/scroll", {})["points"]] == [
         {"is_later": True}]
+
+
+def test_no_read_sees_half_a_copy(cluster):
+    a, b = cluster
+    a.ok("PUT", "/collections/other", VECTORS)
+    path = "/collections/copy/points"
+    lookup = {"query": 0, "lookup_from": {"collection": "copy"}}
+    chat = {"model": "copy", "messages": [{"role": "user", "content": "Who reads?"}]}
+    reads = [("POST", f"{path}/query", {}),
+             ("POST", f"{path}/count", {}),
+             ("GET", f"{path}/0", None),
+             ("POST", "/v1/collections/copy/search", {"text": "ada"}),
+             ("POST", "/v1/chat/completions", chat),
+             ("POST", "/collections/other/points/query", lookup),
+             ("PUT", "/collections/third", {"init_from": {"collection": "copy"}})]
+    with ThreadPoolExecutor(len(reads) + 2) as pool:
+        copying = pool.submit(b.ok, "PUT", "/collections/copy",
+                              {"init_from": {"collection": "source"}})
+        until(lambda: "_readers" in str(a.call("GET", "/collections/copy")), [a, b])
+        with b.standing_still():
+            patient = pool.submit(a.ok, "POST", f"{path}/count", {})
+            for reply in pool.map(lambda r: a.call(r[0], f"{r[1]}?timeout=1", r[2]), reads):
+                assert reply[0] == 503 and "still filling `copy`" in str(reply), reply
+        copying.result()
+        assert patient.result()["count"] == 2

@@ -6,6 +6,7 @@
 #include "rag/parts.h"
 #include "rag/service/documents/source_reads.h"
 #include "rag/service/inference/models.h"
+#include "server/gateway/gateway_fence.h"
 #include "server/gateway/gateway_sleep.h"
 
 /* Returns a reference to the caller's collection that the name may mean, or NULL. A tag must not
@@ -50,8 +51,9 @@ static enum shoal_err catch_up(struct call *call)
         call->names[0] = SLICE_LIT("");
         return SHOAL_ENOMEM;
     }
-    const enum shoal_err rc = source_reads_prepare(call, call->names[0]);
-    return rc == SHOAL_OK ? call_collection(call, &c) : rc;
+    TRY(gateway_await_copy(call->gateway, call->names[0], call->ctx.deadline_ns, &call->why));
+    TRY(source_reads_prepare(call, call->names[0]));
+    return call_collection(call, &c);
 }
 
 /* A model that is down, or that zones keep from the call, is not unknown. Neither is one of

@@ -3,13 +3,16 @@
 #include "base/scope.h"
 #include "index/sparse/sparse.h"
 #include "server/front/qdrant/schemas.h"
+#include "server/gateway/gateway_fence.h"
 
 #include <math.h>
 
 static enum shoal_err lookup(void *arg, struct slice name, const struct collection **out,
                              struct errbuf *why)
 {
-    return call_other_collection(arg, name, out, why);
+    struct call *call = arg;
+    TRY(call_other_collection(call, name, out, why));
+    return gateway_await_copy(call->gateway, name, 0, why);
 }
 
 enum shoal_err rest_points_begin(struct rest_call *call, struct rest_points *out)

@@ -11,6 +11,7 @@
 #include "server/collection/embedder_pair.h"
 #include "server/collection/resolve.h"
 #include "server/documents/layout.h"
+#include "server/gateway/gateway_fence.h"
 #include "server/module.h"
 
 /* Points of a page, unless they are large. */
@@ -416,6 +417,7 @@ static enum shoal_err warn(const struct collection_copy *c)
 static enum shoal_err plan(struct collection_copy *c, struct slice source)
 {
     TRY(call_other_collection(c->call, source, &c->from, c->why));
+    TRY(gateway_await_copy(c->call->gateway, source, 0, c->why));
     TRY(resolve_settings(c));
     TRY(check_source(c));
     return plan_keys(c);

@@ -538,7 +538,7 @@ def test_a_node_that_is_away_shows_and_so_do_missing_results(tmp_path: pathlib.P
         page.goto("/dashboard?collection=books&screen=search&tab=map")
         expect(page.get_by_text(re.compile(r"shard \d+ of `books` did not answer"))).to_be_visible()
         page.get_by_role("link", name="Accept a partial result").click()
-        expect(page.locator("canvas")).to_be_visible()
+        expect(page.get_by_text("Near points are similar")).to_be_visible()
         expect(page.get_by_text("Some shards did not answer")).to_be_visible()
         page.close()
 
