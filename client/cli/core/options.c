@@ -19,8 +19,7 @@ const struct config_option cli_options[] = {
               "file:///DIR, a data directory that no server uses." },
     { OPTION("key", CONFIG_STRING, "KEY", NULL),
       .help = "The server's access key. Prefer SHOALC_KEY to the command line." },
-    { OPTION("api-key", CONFIG_STRING, "KEY", NULL),
-      .help = "Like --key, but only for an http:// address." },
+    { OPTION("api-key", CONFIG_STRING, "KEY", NULL), .help = "The same as --key." },
     { OPTION("timeout", CONFIG_DURATION_MS, "TIME", "60s"), .min = 1, .max = 3600000,
       .help =
           "How long one request may take (ingest: 1h unless given, since texts are embedded)." },
@@ -231,7 +230,6 @@ const struct config_option *cli_find_option(const char *name)
     return NULL;
 }
 
-/* --api-key was there before the port of shoal:// knew keys, and is still not sent to it. */
 const char *cli_api_key(const struct config *options)
 {
     const char *url = config_string(options, "url");
@@ -239,7 +237,7 @@ const char *cli_api_key(const struct config *options)
     if (strncmp(url, "file:", 5) == 0) {
         return NULL;
     }
-    return key != NULL || strncmp(url, "http", 4) != 0 ? key : config_string(options, "api-key");
+    return key != NULL ? key : config_string(options, "api-key");
 }
 
 const char *cli_distance(const struct config *options)
