@@ -497,12 +497,14 @@ def test_a_backup_that_lacks_a_collection_is_told(tmp_path: pathlib.Path, visit:
         a.ok("PUT", "/collections/secret", {**vectors, "zones": ["home"]})
         a.ok("PUT", "/collections/idle", vectors)
         a.ok("POST", "/v1/collections/idle/sleep")
-        a.ok("POST", "/v1/snapshots")
         page = visit(a, "collection=secret&screen=operate")
-        expect(page.get_by_role("alert")).to_contain_text("not saved: secret")
         follow(page, "Backups")
+        button(page, "Back up now").click()
+        expect(page.get_by_role("dialog")).to_contain_text("collection secret cannot be saved")
+        confirm(page, "Make a partial backup")
         expect(page.get_by_text("Could not save secret")).to_be_visible()
         expect(page.get_by_role("heading", name="Sleeping collections")).to_be_visible()
+        expect(page.get_by_role("alert")).to_contain_text("not saved: secret")
         page.close()
 
 
