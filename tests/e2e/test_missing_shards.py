@@ -13,7 +13,8 @@ from every_route import COLLECTION, FIELDS, POINTS
 from grpc_calls import C, Grpc
 from machines import cli
 from provider import Provider
-from shoald import BIN, processes, scaled, until
+from shoald import BIN, Shoald, processes, scaled, until
+from test_capable import CHAT, DOCUMENTS, KEY, calls, says
 
 ROOT = pathlib.Path(__file__).parents[2]
 SPREAD = {"shard_number": 4, "replication_factor": 1}
@@ -152,6 +153,33 @@ def test_openais_api_has_no_partial_results(node):
     tools = [{"type": "file_search", "vector_store_ids": ["docs"]}]
     body = {"model": "big-chat", "input": QUESTION, "tools": tools, "store": False}
     assert_fails(node, "/v1/responses", body, "docs")
+
+
+def test_a_shard_that_is_lost_while_a_model_uses_its_tools(tmp_path):
+    with (
+        Provider(["large", "word-embed"]) as model,
+        Shoald(tmp_path / "a", args=["--provider", f"{model.url},context=128000"]) as a,
+        Shoald(tmp_path / "b", roles="gateway,node", join=a.nng) as b,
+    ):
+        until(lambda: len(a.ok("GET", "/v1/status")["models"]) == 2, [a])
+        a.ok("PUT", "/v1/collections/docs", SPREAD)
+        listed = [{"id": name, "text": text} for name, text in DOCUMENTS.items()]
+        a.ok("PUT", "/v1/collections/docs/documents", {"documents": listed})
+        path = "/v1/collections/docs/ask"
+        body = {"question": "Where is the key kept?", "effort": "thorough", "limit": 1}
+
+        def lose_node(handler):
+            b.kill()
+            calls(search={"text": "furniture"})(handler)
+
+        model.plan(CHAT, lose_node, says(f"{KEY} [1]."))
+        assert_fails(a, path, body, "docs")
+        b.start()
+        until(lambda: a.call("POST", "/collections/docs/points/count", {})[0] == 200, [a, b])
+        model.plan(CHAT, lose_node, says(f"{KEY} [1]."))
+        answer = a.ok("POST", path + "?partial=true", body)
+        assert KEY in answer["answer"] and answer["verdict"] != "verified"
+        assert_half(answer["coverage"])
 
 
 @pytest.mark.parametrize(
