@@ -24,11 +24,11 @@ extern const struct handler get_status_handler, get_caller_handler, resource_han
     revoke_key_handler, optimize_collection_handler, verify_collection_handler,
     sleep_collection_handler, wake_collection_handler;
 
-const char *const option_names[OPTIONS_LEN] = {
-    "wait", "ordering",      "timeout",        "consistency", "priority", "checksum", "trace",
-    "with", "details_level", "per_collection", "limit",       "offset",   "force",    "tenant",
-    "partial"
-};
+const char *const option_names[OPTIONS_LEN] = { "wait",           "ordering", "timeout",
+                                                "consistency",    "priority", "checksum",
+                                                "trace",          "with",     "details_level",
+                                                "per_collection", "limit",    "offset",
+                                                "force",          "tenant",   "partial" };
 
 static const struct handler no_partial_snapshots = {
     .missing = "partial snapshots; a snapshot has everything"

@@ -52,25 +52,27 @@ OF_DOCUMENTS = [
 @pytest.fixture(scope="module")
 def node(tmp_path_factory):
     """The first of two nodes, whose other one is down with two of each collection's four shards."""
-    with Provider(["big-chat", "word-embed"]) as model:
-        with processes(tmp_path_factory.mktemp("missing"), 2, "--provider", model.url) as (a, b):
-            until(lambda: len(a.ok("GET", "/v1/status")["models"]) >= 2, [a])
-            a.ok("PUT", "/collections/victim", {**COLLECTION, **SPREAD})
-            index = {"field_name": "k", "field_schema": FIELDS["k"]}
-            a.ok("PUT", "/collections/victim/index", index)
-            a.ok("PUT", "/collections/victim/points?wait=true", {"points": POINTS})
-            a.ok("PUT", "/collections/whole", {**COLLECTION, "replication_factor": 2})
-            a.ok("PUT", "/collections/whole/points?wait=true", {"points": POINTS})
-            a.ok("PUT", "/collections/plain", {"vectors": COLLECTION["vectors"][""], **SPREAD})
-            a.ok("PUT", "/v1/collections/docs", {"embedder": "word-embed", **SPREAD})
-            for i in range(1, 9):
-                table = f"Date,Customer,Amount\n2025-0{i}-01,Birch,100\n2025-0{i}-02,Mill,20\n"
-                a.ok("PUT", f"/v1/collections/docs/files/export-{i}.csv", table.encode())
-            answer = a.ok("POST", "/v1/collections/docs/ask?partial=true", OF_DOCUMENTS[2][1])
-            assert answer["verdict"] == "verified" and "800" in answer["answer"], answer
-            a.ok("POST", "/collections/whole/points/count?consistency=majority", {})
-            b.kill()
-            yield a
+    with (
+        Provider(["big-chat", "word-embed"]) as model,
+        processes(tmp_path_factory.mktemp("missing"), 2, "--provider", model.url) as (a, b),
+    ):
+        until(lambda: len(a.ok("GET", "/v1/status")["models"]) >= 2, [a])
+        a.ok("PUT", "/collections/victim", {**COLLECTION, **SPREAD})
+        index = {"field_name": "k", "field_schema": FIELDS["k"]}
+        a.ok("PUT", "/collections/victim/index", index)
+        a.ok("PUT", "/collections/victim/points?wait=true", {"points": POINTS})
+        a.ok("PUT", "/collections/whole", {**COLLECTION, "replication_factor": 2})
+        a.ok("PUT", "/collections/whole/points?wait=true", {"points": POINTS})
+        a.ok("PUT", "/collections/plain", {"vectors": COLLECTION["vectors"][""], **SPREAD})
+        a.ok("PUT", "/v1/collections/docs", {"embedder": "word-embed", **SPREAD})
+        for i in range(1, 9):
+            table = f"Date,Customer,Amount\n2025-0{i}-01,Birch,100\n2025-0{i}-02,Mill,20\n"
+            a.ok("PUT", f"/v1/collections/docs/files/export-{i}.csv", table.encode())
+        answer = a.ok("POST", "/v1/collections/docs/ask?partial=true", OF_DOCUMENTS[2][1])
+        assert answer["verdict"] == "verified" and "800" in answer["answer"], answer
+        a.ok("POST", "/collections/whole/points/count?consistency=majority", {})
+        b.kill()
+        yield a
 
 
 def assert_names(text, collection):

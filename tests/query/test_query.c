@@ -271,8 +271,9 @@ static void test_no_failure_of_a_shard_gives_a_partial_answer_unasked(void **sta
     static const enum shoal_err failures[] = { SHOAL_EBUSY, SHOAL_ENOMEM, SHOAL_ENOTLEADER,
                                                SHOAL_ECORRUPT, SHOAL_ETIMEOUT };
     struct fixture *f = *state;
-    const struct query_search q = search();
+    struct query_search q = search();
     struct query_answer a;
+    q.k = 12; /* Every shard has a winner to fetch. */
     deal_hits(f, 12);
     for (size_t i = 0; i < 2 * sizeof(failures) / sizeof(failures[0]); i++) {
         const enum shoal_err rc = failures[i / 2];
