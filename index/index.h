@@ -134,6 +134,9 @@ struct index_query {
     /* IVF: nprobe may be too few. The search reads on until twice the rows have brought at most
      * this share of its hits. 0: nprobe is trusted. */
     float late_hits_max;
+    /* Above 0: ef and nprobe are only the least effort. The search goes on until it is unlikely to
+     * miss more than this share of its hits (patience.h). Not with has_worst or progress. */
+    float missed_max;
     const struct index_filter *filter; /* NULL: all rows */
     struct tie_order ties;             /* of rows in stored order */
     bool exact;                        /* compare every allowed row by its vector */

@@ -14,11 +14,17 @@
  * allowed rows costs no more than the walk should, the scan answers, with a recall of 1 but for
  * what codes hide. Estimates fail when the filter goes against the query, so a filtered walk gives
  * up when it has cost WALK_SCANS_MAX scans, and the scan answers then: recall holds under any
- * filter, at the price of two and a half scans at most. */
+ * filter, at the price of two and a half scans at most.
+ *
+ * A patient walk (patience.h) is continued with a growing ef. It counts its work in compared rows,
+ * and leaves the answer to a scan as soon as it would need more than a filtered one may. */
 #include "base/mem.h"
 #include "base/scope.h"
 #include "index/hnsw/hnsw_build.h"
 #include "index/hnsw/hnsw_walk.h"
+#include "index/hnsw/walker.h"
+#include "index/patience.h"
+#include "index/progress.h"
 
 #include <assert.h>
 #include <math.h>
@@ -29,6 +35,10 @@
 #define WALK_SCANS_MAX 1.5
 /* Share of a list that was not yet seen when it is read, by count on GloVe at ef 112. */
 #define VISITS_PER_LINK 0.75
+/* Each step of a patient walk adds one part in so many to its ef. */
+#define PATIENT_STEP_SHARE 4
+
+SCOPE_POINTER(struct index_progress, index_progress_free);
 
 static void hnsw_close(void *state)
 {
@@ -151,12 +161,56 @@ static enum shoal_err search_filtered(const struct hnsw *h, const struct index_s
     return SHOAL_OK;
 }
 
+/* The space has a progress, whose rows are `best`. */
+static enum shoal_err walk_patiently(const struct hnsw *h, const struct index_space *space,
+                                     const struct index_query *q, size_t ef_min,
+                                     struct shortlist *best, struct errbuf *why)
+{
+    const size_t allowed = space->progress->allowed;
+    struct patience patience = patience_of(q);
+    bool gave_up = walk_cost(h, space, effort_for(space, ef_min, q->k, allowed).expand_min) >=
+                   (double)allowed;
+    for (size_t ef = q->k; !gave_up && ef < best->k; ef += ef / PATIENT_STEP_SHARE + 1) {
+        const struct hnsw_effort effort = effort_for(space, ef, q->k, allowed);
+        TRY(hnsw_walk_on(h, space, &effort, q->filter, best, &gave_up, why));
+        const double work = (double)((const struct walker *)space->progress->own)->so_far.visits;
+        patience_look(&patience, best, work);
+        if (!gave_up && ef >= ef_min && work >= patience.until) {
+            return SHOAL_OK;
+        }
+        gave_up = gave_up || (best->len >= q->k && patience.until > (double)effort.visits_max);
+    }
+    space_scan(space, q->filter, best);
+    return SHOAL_OK;
+}
+
+/* The progress keeps a multiple of ef rows, and that limits how far the walk gets. */
+static enum shoal_err search_patiently(const struct hnsw *h, const struct index_space *space,
+                                       const struct index_query *q, size_t ef,
+                                       struct shortlist *best, struct errbuf *why)
+{
+    SCOPED(index_progress_free) struct index_progress *progress = NULL;
+    struct index_query continued = *q;
+    continued.progress = &progress;
+    continued.ef = (uint32_t)(ef > INDEX_EF_DEFAULT ? ef : INDEX_EF_DEFAULT);
+    TRY(progress_prepare(&index__hnsw, h, space, &continued, best->k, why));
+    struct index_space own = *space;
+    own.progress = progress;
+    TRY(walk_patiently(h, &own, q, ef, &progress->compared, why));
+    shortlist_push_listed(best, progress->compared.rows, progress->compared.keys,
+                          progress->compared.len);
+    return SHOAL_OK;
+}
+
 static enum shoal_err search_space(const struct hnsw *h, const struct index_space *space,
                                    const struct index_query *q, struct shortlist *best,
                                    struct errbuf *why)
 {
     size_t ef = q->ef == 0 ? INDEX_EF_DEFAULT : q->ef;
     ef = ef < q->k ? q->k : ef;
+    if (q->missed_max > 0) {
+        return search_patiently(h, space, q, ef, best, why);
+    }
     if (q->filter != NULL || space->progress != NULL) {
         return search_filtered(h, space, q, ef, best, why);
     }

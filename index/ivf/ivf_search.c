@@ -12,6 +12,8 @@
  * a search also goes on for as long as twice the rows still bring new hits. So does one whose
  * caller does not trust nprobe. Only sketches count these hits; other lists then read ROWS_PER_HIT.
  *
+ * A patient search (patience.h) counts its work in allowed rows, and follows no links.
+ *
  * Queries differ in what they need. One whose k-th hit or first centroid is much nearer than the
  * next centroid will find little more, and one in empty space much. So by cosine lists with guests
  * are read by rows alone, which weigh by these two ratios, to the powers of 3 and 4 that fit words
@@ -29,6 +31,7 @@
 #include "index/ivf/ivf_sift.h"
 #include "index/ivf/ivf_sweep.h"
 #include "index/ivf/ivf_walk.h"
+#include "index/patience.h"
 #include "index/progress.h"
 
 #include <math.h>
@@ -68,6 +71,9 @@
 /* The links lead to most of the rows that sketches wrongly leave out, so these may be strict. They
  * allow for so many errors, times the root of the lists. */
 #define ERRORS_AWAY_LINKED 0.2
+/* Sketches of a patient search allow for the errors whose chance is about the share that it may
+ * miss. That quantile of the normal distribution is about so much less than sqrt(-2 ln share). */
+#define ERRORS_BELOW_ROOT 0.5f
 
 #define KEYS_BLOCK 256
 
@@ -91,6 +97,7 @@ struct probing {
     double lacking;      /* the most allowed rows that the lists read so far have lacked */
     /* Its rows and gains when it last doubled its rows, and whether that brought few. */
     size_t doubled_rows, doubled_gains;
+    struct patience patience;
     bool is_settled;
     bool ignores_links;
     bool weighs;
@@ -111,7 +118,11 @@ static void note_lacking(struct probing *p, size_t read)
 static bool reads_on(struct probing *p, size_t lists, size_t read)
 {
     note_lacking(p, read);
-    return lists < p->lists || read < p->rows || (double)read < p->lacking * ROWS_PER_HIT;
+    if (patience_is_due(&p->patience, (double)read)) {
+        patience_look(&p->patience, p->best, (double)read);
+    }
+    return lists < p->lists || read < p->rows || (double)read < p->lacking * ROWS_PER_HIT ||
+           (double)read < p->patience.until;
 }
 
 /* --- every row -------------------------------------------------------------------------------- */
@@ -234,7 +245,8 @@ static bool wants(const struct probing *p, const struct ivf_sift *sift, size_t a
 {
     const bool must_settle = p->lacking > 0 || p->q->late_hits_max > 0;
     return at < p->lists || (double)read < p->lacking * ROWS_PER_HIT ||
-           (must_settle && !p->is_settled) || (sift->passed_len < p->q->k && !p->q->has_worst) ||
+           (double)read < p->patience.until || (must_settle && !p->is_settled) ||
+           (sift->passed_len < p->q->k && !p->q->has_worst) ||
            (float)read * weight_before(p, list->key, sift->bound) < rows_wanted(p, sift);
 }
 
@@ -266,6 +278,10 @@ static bool sift_lists(struct probing *p, struct ivf_sift *sift)
     if (!has_next) { /* Damaged groups may name no list. */
         return true;
     }
+    if (p->q->missed_max > 0) {
+        sift->query.errors_away = fmaxf(sift->query.errors_away,
+                                        sqrtf(-2 * logf(p->q->missed_max)) - ERRORS_BELOW_ROOT);
+    }
     const float errors_away = sift->query.errors_away;
     if (p->linked_lists > 0) {
         sift->needs_seeds = true;
@@ -284,6 +300,10 @@ static bool sift_lists(struct probing *p, struct ivf_sift *sift)
         const bool goes_on = has_next &&
                              wants(p, sift, at + 1, &next, read + ivf_sift_len(sift, &list));
         read += ivf_sift_list(sift, &list, goes_on ? &next : NULL);
+        if (patience_is_due(&p->patience, (double)read)) {
+            ivf_sift_flush(sift);
+            patience_look(&p->patience, p->best, (double)read);
+        }
         note_gains(p, sift, read);
         note_lacking(p, read);
         sift->query.errors_away = p->lacking > 0 ? errors_away : sift->query.errors_away;
@@ -443,7 +463,8 @@ enum shoal_err ivf__search(const void *state, const struct index_space *space,
     struct probing p = { .ivf = state, .space = space, .q = q, .best = best, .work = &work };
     /* Links would flatter the curve of recall (ivf_tune.c). And a walk marks rows as met that it
      * has not compared, which a continued search would miss. */
-    p.ignores_links = q->has_left_out || space->progress != NULL;
+    p.ignores_links = q->has_left_out || space->progress != NULL || q->missed_max > 0;
+    p.patience = patience_of(q);
     return search(&p, why);
 }
 
