@@ -25,37 +25,42 @@ static size_t range_of(uint32_t k)
 void effort_feedback_init(struct effort_feedback *f)
 {
     for (size_t space = 0; space < SPACES_MAX; space++) {
-        for (size_t range = 0; range < EFFORT_K_RANGES; range++) {
-            f->controls[space][range] = (struct effort_control){ .factor = 1 };
+        for (size_t of = 0; of < EFFORT_CLASSES; of++) {
+            for (size_t range = 0; range < EFFORT_K_RANGES; range++) {
+                f->controls[space][of][range] = (struct effort_control){ .factor = 1 };
+            }
         }
     }
 }
 
-float effort_feedback_factor(const struct effort_feedback *f, uint32_t space, uint32_t k)
+float effort_feedback_factor(const struct effort_feedback *f, uint32_t space, enum effort_class of,
+                             uint32_t k)
 {
     assert(space < SPACES_MAX);
-    return atomic_load_explicit(&f->controls[space][range_of(k)].factor, memory_order_relaxed);
+    return atomic_load_explicit(&f->controls[space][of][range_of(k)].factor, memory_order_relaxed);
 }
 
 bool effort_feedback_add(struct effort_feedback *f, const struct effort_sample *sample)
 {
-    assert(sample->space < SPACES_MAX && sample->found <= sample->neighbours);
-    struct effort_control *c = &f->controls[sample->space][range_of(sample->k)];
+    assert(sample->space < SPACES_MAX && sample->found <= sample->neighbours && sample->recall < 1);
+    struct effort_control *c = &f->controls[sample->space][sample->of][range_of(sample->k)];
     c->samples++;
     c->neighbours += sample->neighbours;
     c->found += sample->found;
+    c->allowed += (1 - sample->recall) * (float)sample->neighbours;
     if (c->samples < EFFORT_ROUND_SAMPLES || c->neighbours < ROUND_NEIGHBOURS) {
         return false;
     }
     c->rounds++;
-    const float missed = (float)(c->neighbours - c->found) / (float)c->neighbours;
-    const float error = missed / (1 - EFFORT_RECALL_TARGET) - 1;
+    const float error = (float)(c->neighbours - c->found) / (EFFORT_MISSES_AIMED * c->allowed) - 1;
     const float gain = fminf(fmaxf(1 / (float)c->rounds, GAIN_MIN), GAIN_MAX);
     const float factor = atomic_load(&c->factor) * fminf(expf(gain * error), STEP_MAX);
-    atomic_store(&c->factor, fminf(fmaxf(factor, EFFORT_FACTOR_MIN), EFFORT_FACTOR_MAX));
+    const float least = sample->of == EFFORT_PATIENT ? 1 : EFFORT_FACTOR_MIN;
+    atomic_store(&c->factor, fminf(fmaxf(factor, least), EFFORT_FACTOR_MAX));
     c->samples = 0;
     c->neighbours = 0;
     c->found = 0;
+    c->allowed = 0;
     return true;
 }
 
@@ -63,10 +68,10 @@ float effort_feedback_greatest(const struct effort_feedback *f)
 {
     float greatest = 0;
     for (size_t space = 0; space < SPACES_MAX; space++) {
-        for (size_t range = 0; range < EFFORT_K_RANGES; range++) {
-            const struct effort_control *c = &f->controls[space][range];
-            if (c->rounds > 0) {
-                greatest = fmaxf(greatest, atomic_load(&c->factor));
+        for (size_t of = 0; of < EFFORT_CLASSES; of++) {
+            for (size_t range = 0; range < EFFORT_K_RANGES; range++) {
+                const struct effort_control *c = &f->controls[space][of][range];
+                greatest = c->rounds > 0 ? fmaxf(greatest, atomic_load(&c->factor)) : greatest;
             }
         }
     }

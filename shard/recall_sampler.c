@@ -25,8 +25,10 @@ struct recall_sample {
     enum distance distance;
     uint64_t applied;
     bool gives_feedback;
+    enum effort_class of;
+    float recall;
     uint32_t depth; /* so many hits are compared */
-    float scores[EFFORT_K_MAX];
+    struct shard_hit hits[EFFORT_K_MAX];
     uint32_t len;
     char bytes[]; /* the vector, then the filter */
 };
@@ -55,9 +57,44 @@ static uint32_t count_found(const struct recall_sample *s, const struct shard_hi
     uint32_t found = 0;
     const float worst = truth[len - 1].score;
     for (uint32_t i = 0; i < s->len && i < len; i++) {
-        found += s->scores[i] == worst || distance_better(s->distance, s->scores[i], worst);
+        found += !distance_better(s->distance, worst, s->hits[i].score);
     }
     return found;
+}
+
+static bool has_point(const struct recall_truth *truth, const struct point_id *id)
+{
+    for (size_t i = 0; i < truth->len; i++) {
+        if (point_id_compare(&truth->hits[i].id, id) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Leaves in both answers the points that have not changed between them. A hit that belongs into
+ * the truth by its score and is not there has changed. Rows from behind the depth have moved up
+ * into the places of such hits, and do not count. */
+static void drop_changed(struct recall_sample *s, struct recall_truth *truth)
+{
+    const bool has_all_rows = truth->len < s->depth;
+    const float worst = truth->hits[truth->len - 1].score;
+    size_t kept = 0;
+    for (size_t i = 0; i < truth->len; i++) {
+        truth->hits[kept] = truth->hits[i];
+        kept += truth->hits[i].version <= s->applied;
+    }
+    truth->len = kept;
+    kept = 0;
+    for (size_t i = 0; i < s->len; i++) {
+        const struct shard_hit hit = s->hits[i];
+        const bool belongs = has_all_rows || distance_better(s->distance, hit.score, worst);
+        s->hits[kept] = hit;
+        kept += !belongs || has_point(truth, &hit.id);
+    }
+    const size_t depth = s->depth - (s->len - kept);
+    s->len = (uint32_t)kept;
+    truth->len = truth->len < depth ? truth->len : depth;
 }
 
 static void report(const struct recall_sample *s, const struct shard_hit *truth, size_t len)
@@ -68,6 +105,8 @@ static void report(const struct recall_sample *s, const struct shard_hit *truth,
     if (s->gives_feedback) {
         const struct effort_sample sample = { .space = s->q.space,
                                               .k = s->q.k,
+                                              .of = s->of,
+                                              .recall = s->recall,
                                               .neighbours = (uint32_t)len,
                                               .found = count_found(s, truth, len) };
         host->feed_back(host->arg, &sample);
@@ -75,7 +114,7 @@ static void report(const struct recall_sample *s, const struct shard_hit *truth,
 }
 
 /* Returns whether the rows were on the disk. */
-static bool compare(const struct recall_sample *s)
+static bool compare(struct recall_sample *s)
 {
     const struct recall_sampler *r = s->sampler;
     struct recall_truth truth = { .len = 0 };
@@ -90,7 +129,10 @@ static bool compare(const struct recall_sample *s)
     q.k = s->depth;
     q.deadline_ns = clock_mono_ns(r->clock) + SCAN_DEADLINE_NS;
     const enum shoal_err rc = r->host.scan(r->host.arg, &q, &truth);
-    if (rc == SHOAL_OK && truth.len > 0 && truth.applied == s->applied) {
+    if (rc == SHOAL_OK && truth.len > 0 && truth.applied != s->applied) {
+        drop_changed(s, &truth);
+    }
+    if (rc == SHOAL_OK && truth.len > 0) {
         report(s, truth.hits, truth.len);
     }
     arena_release(&arena);
@@ -138,6 +180,8 @@ static struct recall_sample *copy(struct recall_sampler *r, const struct recall_
                                  .distance = a->distance,
                                  .applied = a->applied,
                                  .gives_feedback = a->gives_feedback,
+                                 .of = a->of,
+                                 .recall = a->recall,
                                  .depth = a->gives_feedback ? a->q->k : DEPTH };
     assert(s->depth <= EFFORT_K_MAX);
     s->depth = a->depth_max > 0 && a->depth_max < s->depth ? a->depth_max : s->depth;
@@ -152,7 +196,7 @@ static struct recall_sample *copy(struct recall_sampler *r, const struct recall_
     s->filter = slice_make(s->bytes + vector_len, filter.len);
     s->len = a->len < s->depth ? (uint32_t)a->len : s->depth;
     for (uint32_t i = 0; i < s->len; i++) {
-        s->scores[i] = a->hits[i].score;
+        s->hits[i] = a->hits[i];
     }
     return s;
 }

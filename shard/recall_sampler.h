@@ -7,9 +7,10 @@
  * whose effort follows the live recall is also compared at its own k, for effort_feedback.h.
  *
  * One search is kept at a time, at most one in a second, and so few that their scans take 2 % of a
- * core. Scans of rows on the disk slow searches down, and get a tenth of that. If something was
- * written before the scan ended, the search is not counted, since the results may then differ for
- * another reason.
+ * core. Scans of rows on the disk slow searches down, and get a tenth of that.
+ *
+ * The scan sees the rows of a later time. Points that were written or deleted in between are left
+ * out of both answers, and the others are compared. So a sample that waits holds no rows in memory.
  *
  * The job runs in the pool of the builders, whose threads have low priority. When the pool is busy
  * the sample waits, and when the queue is full it is dropped.
@@ -29,7 +30,7 @@
 struct recall_truth {
     struct shard_hit hits[EFFORT_K_MAX];
     size_t len;
-    uint64_t applied; /* log index of the rows' generation */
+    uint64_t applied; /* The scan saw no write after this log index. */
     bool on_disk;     /* The rows did not fit in memory. */
 };
 
@@ -73,6 +74,8 @@ struct recall_answer {
     uint32_t depth_max;  /* No more hits than these are compared; 0: no such limit. */
     uint64_t applied;    /* log index of the generation that was searched */
     bool gives_feedback; /* then q->k is at most EFFORT_K_MAX */
+    enum effort_class of; /* for the feedback, as is the next */
+    float recall;
 };
 /* Called after each search that an index answered. Keeps it or not. */
 void recall_sampler_offer(struct recall_sampler *r, const struct recall_answer *answer);

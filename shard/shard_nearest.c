@@ -3,7 +3,6 @@
 #include "shard/shard_search.h"
 
 #include "base/mem.h"
-#include "shard/effort_feedback.h"
 #include "shard/segment/recall.h"
 
 #include <math.h>
@@ -18,20 +17,6 @@
  * a single dead row too. */
 #define FEW_DEAD 16u
 #define SPARE_HITS(k) ((k) / 4 + 8)
-/* Of a segment where nobody asked for another. */
-#define EF_LEAST 10u
-/* By what a search goes where nobody asked for an effort or a recall, so that it finds .95: a
- * segment's curve is measured with few questions, and may say .02 too much. */
-#define RECALL_DEFAULT 0.97f
-/* Questions are farther from passages than these from each other, which the curve is measured with:
- * where it says .97, lists of sentences find .95 for questions, and .97 where it says .98. A graph
- * has its default effort at least. Live recall corrects both (effort_feedback.h). */
-#define RECALL_DEFAULT_LISTS 0.98f
-/* A graph misses about so many of its ef nearest rows; a curve is not measured beyond this. */
-#define EF_MISSES 1.3f
-#define EF_RECALL_MAX 0.998f
-/* A search that scans more than one row in so many says too little about the indexes. */
-#define FEW_SCANNED 4u
 /* Growing rows are few up to so many bytes of vectors: a search of indexed rows only has them, too.
  */
 #define FEW_GROWING_BYTES (10000u * 1024)
@@ -90,7 +75,8 @@ enum shoal_err search__prepare(struct search *s, struct errbuf *why)
     const bool copied = wants_scaling(s, s->q->vector);
     const size_t spare = spare_candidates(s);
     const size_t candidates = spare == 0 ? 0 : k + spare;
-    const size_t room = k + SPARE_HITS(k) + spare;
+    const size_t asked = k > SEARCH_PATIENT_K_MIN ? k : SEARCH_PATIENT_K_MIN;
+    const size_t room = asked + SPARE_HITS(asked) + spare;
     const size_t hits_len = (k + candidates) * sizeof(struct scan_hit) +
                             room * sizeof(struct index_hit);
     s->scratch = mem_alloc(hits_len + (copied ? size : 0));
@@ -225,115 +211,11 @@ static enum shoal_err search_rows(struct search *s, const struct segment_view *v
     return search_kind(s, v->segment, iq, n_out, why);
 }
 
-/* Hits beyond the curves may lie in other clusters than the first, and need any effort. Twice the
- * rows bring about as many hits as are still missing, so lists check themselves by that. */
-static float late_hits_max(const struct search *s, float recall)
-{
-    return recall_is_extrapolated(s->k) ? 1 - recall : 0;
-}
-
-/* The least effort that was measured to find as much, or a scan. */
-static void choose_effort(struct search *s, const struct segment *segment, float wanted,
-                          struct index_query *iq)
-{
-    const struct segment_space *space = segment_manifest_space(segment_info(segment), s->q->space);
-    if (space == NULL || space->index.kind == INDEX_FLAT) {
-        return;
-    }
-    float expected = 0;
-    const uint32_t effort = recall_effort_for(
-        space->index.kind, segment_recall(segment, s->q->space), s->q->k, wanted, &expected);
-    iq->ef = effort;
-    iq->nprobe = effort;
-    iq->late_hits_max = late_hits_max(s, wanted);
-    iq->exact = effort == 0;
-    if (effort > 0) {
-        struct shard_plan *p = s->plan;
-        p->recall = p->effort == 0 || expected < p->recall ? expected : p->recall;
-        p->effort = effort > p->effort ? effort : p->effort;
-    }
-}
-
 /* Of the index over the space that is searched. */
 static enum index_kind kind_of(const struct search *s, const struct segment *segment)
 {
     const struct segment_space *space = segment_manifest_space(segment_info(segment), s->q->space);
     return space == NULL ? INDEX_FLAT : space->index.kind;
-}
-
-bool search__names_effort(const struct search *s)
-{
-    const struct search_params *p = &s->q->params;
-    return p->ef != 0 || p->nprobe != 0 || s->options.ef != 0 || s->options.nprobe != 0 ||
-           search__wanted_recall(s->q, &s->options) > 0;
-}
-
-/* Whether nothing but the default effort decides what the search finds. */
-static bool is_plain(const struct search *s)
-{
-    const struct search_params *p = &s->q->params;
-    return !search__names_effort(s) && filter_is_empty(s->q->filter) && s->q->k <= EFFORT_K_MAX &&
-           !s->q->has_threshold && !p->ignore_codes && !p->no_rescore && p->oversampling == 0 &&
-           !p->indexed_only && !search_has_groups(s);
-}
-
-bool search__gives_feedback(const struct search *s)
-{
-    return is_plain(s) && s->plan->scanned <= s->plan->matched / FEW_SCANNED;
-}
-
-/* The default effort as live recall has corrected it. A search that is not plain gets only an
- * increase, since no sample would show what a decrease costs it. No increase goes beyond the end of
- * the curves, where more effort hardly finds more. */
-static uint32_t corrected_effort(const struct search *s, enum index_kind kind, float effort)
-{
-    const float factor = shard__effort_factor(s->shard, s->q);
-    const float most = fmaxf(effort, (float)recall_effort(kind, RECALL_STEPS - 1));
-    const float own = effort * search__share_of_effort(s);
-    return (uint32_t)ceilf(fminf(own * (is_plain(s) ? factor : fmaxf(factor, 1)), most));
-}
-
-/* The least effort that was measured to find RECALL_DEFAULT. 0: nothing was measured, or no effort
- * finds as much. */
-static uint32_t measured_effort(const struct search *s, const struct segment *segment)
-{
-    float expected = 0;
-    return recall_effort_for(kind_of(s, segment), segment_recall(segment, s->q->space), s->q->k,
-                             RECALL_DEFAULT, &expected);
-}
-
-/* The effort in lists for a search that names none, or one for a graph: then the recall is about
- * what a graph of sentences has with it. 0: nothing was measured. */
-static uint32_t lists_effort(const struct search *s, const struct segment *segment, uint32_t ef)
-{
-    const struct recall_curve *curve = segment_recall(segment, s->q->space);
-    if (!recall_is_measured(curve)) {
-        return 0;
-    }
-    if (ef == 0) {
-        const float nprobe = recall_nprobe_for(curve, s->q->k, RECALL_DEFAULT_LISTS);
-        return corrected_effort(s, INDEX_IVF_FLAT, nprobe);
-    }
-    const float wanted = fminf(1 - EF_MISSES / (float)(ef < EF_LEAST ? EF_LEAST : ef),
-                               EF_RECALL_MAX);
-    float expected = 0;
-    const uint32_t effort = recall_effort_for(INDEX_IVF_FLAT, curve, s->q->k, wanted, &expected);
-    return effort != 0 ? effort : recall_effort(INDEX_IVF_FLAT, RECALL_STEPS - 1);
-}
-
-/* The effort where none was asked for, in a segment with `live` of all `rows`: the default, or what
- * was measured to be needed if that is more. Of the k best, a segment with a share of the rows has
- * that share, and a small graph gives more for the same effort. recall@10 where half of 100,000
- * rows (GloVe) lie in one segment and half in ten, beside .936 where all lie in one: with the
- * default in each .978, at several times the cost; with the default times the share to the power
- * .75 .89, and .4 .936. What was measured on the segment itself shrinks less. */
-static uint32_t graph_effort(const struct search *s, uint32_t measured, uint64_t live,
-                             uint64_t rows)
-{
-    const double share = (double)live / (double)rows;
-    const double ef = fmax(INDEX_EF_DEFAULT * pow(share, 0.4), measured * pow(share, 0.2));
-    const uint32_t corrected = corrected_effort(s, INDEX_HNSW, (float)floor(ef));
-    return corrected < EF_LEAST ? EF_LEAST : corrected;
 }
 
 static uint64_t sealed_rows(const struct search *s)
@@ -402,7 +284,10 @@ static void ask_segment(struct search *s, size_t i, const struct index_filter *f
     }
     const float wanted = s->space.kind == VECTOR_SPARSE ? 0 : search__wanted_recall(q, options);
     if (wanted > 0 && !iq->exact) {
-        choose_effort(s, s->g->segments[i].segment, wanted, iq);
+        search__stated_effort(s, s->g->segments[i].segment, wanted, iq);
+    }
+    if (s->is_patient) {
+        search__be_patient(s, iq);
     }
 }
 
@@ -415,8 +300,8 @@ static enum shoal_err search_share(struct search *s, const struct segment_view *
     const uint64_t rows = sealed_rows(s);
     const double expected = (double)iq.k * (double)v->live / (double)rows;
     const uint32_t few = 1 + (uint32_t)ceil(expected + 2 * sqrt(expected));
-    iq.ef = graph_effort(s, measured_effort(s, v->segment), v->live, rows);
-    if (few < iq.k && s->top.len == s->top.k) {
+    iq.ef = search__graph_effort(s, v->segment, v->live, rows);
+    if (few < iq.k && s->top.len == s->top.k && !s->is_patient) {
         struct index_query less = iq;
         less.k = few;
         less.ef = iq.ef / 2 > few ? iq.ef / 2 : few;
@@ -435,12 +320,11 @@ static enum shoal_err search_index(struct search *s, const struct segment_view *
 {
     const enum index_kind kind = kind_of(s, v->segment);
     if (kind == INDEX_IVF_FLAT && iq.nprobe == 0) {
-        iq.nprobe = lists_effort(s, v->segment, iq.ef);
-        iq.late_hits_max = late_hits_max(s, RECALL_DEFAULT);
+        search__lists_effort(s, v->segment, &iq);
     }
     /* Estimates may rule out a row that is just as good as the worst hit, and it may win a tie. */
     if (kind == INDEX_IVF_FLAT && s->space.kind == VECTOR_DENSE && s->top.len == s->top.k &&
-        !topk_ends_in_tie(&s->top)) {
+        !s->is_patient && !topk_ends_in_tie(&s->top)) {
         iq.has_worst = true;
         iq.worst = s->top.hits[0].score;
     }
@@ -454,8 +338,20 @@ static enum shoal_err search_index(struct search *s, const struct segment_view *
     if (!s->filtered) {
         return search_share(s, v, iq, n_out, why);
     }
-    iq.ef = graph_effort(s, measured_effort(s, v->segment), 1, 1);
+    iq.ef = search__graph_effort(s, v->segment, 1, 1);
     return search_rows(s, v, &iq, n_out, why);
+}
+
+/* Rows that a filter lists and those of a small tenant are all compared, whatever the effort is. */
+static void note_judge(struct search *s, const struct segment *segment,
+                       const struct index_filter *filter)
+{
+    if (filter->allowed_len > s->judge_rows && filter->listed == NULL &&
+        (!s->filtered || filter->allowed_len > SCAN_ROWS_MAX) &&
+        recall_is_measured(segment_recall(segment, s->q->space))) {
+        s->judge = segment;
+        s->judge_rows = filter->allowed_len;
+    }
 }
 
 static enum shoal_err search_segment(struct search *s, size_t i, struct errbuf *why)
@@ -472,7 +368,7 @@ static enum shoal_err search_segment(struct search *s, size_t i, struct errbuf *
     }
     ask_segment(s, i, &filter, &iq);
     if (find_tenant(s, v->segment, &iq, &tenant)) {
-        iq.ef = iq.ef == 0 ? graph_effort(s, 0, filter.allowed_len, s->matched.len) : iq.ef;
+        iq.ef = iq.ef == 0 ? search__graph_effort(s, NULL, filter.allowed_len, s->matched.len) : iq.ef;
         rc = segment_search_tenant(v->segment, s->q->space, tenant, &iq, s->room, &n, why);
         s->tenant_graphs++;
     } else if (is_whole_tenant(s, i)) { /* found damaged since, and nothing else lists its rows */
@@ -489,6 +385,7 @@ static enum shoal_err search_segment(struct search *s, size_t i, struct errbuf *
     } else {
         s->plan->segments++;
         s->plan->lists += kind_of(s, v->segment) == INDEX_IVF_FLAT;
+        note_judge(s, v->segment, &filter);
     }
     for (size_t j = n; j-- > 0;) { /* the worst first: then the heap moves none */
         topk_push(&s->top, search_code(i, s->room[j].row), s->room[j].score);
@@ -623,26 +520,37 @@ static enum shoal_err search_and_rescore(struct search *s, struct errbuf *why)
     return search_segments(s, why);
 }
 
-enum shoal_err search__nearest(struct search *s, struct errbuf *why)
+static enum shoal_err search_all(struct search *s, struct errbuf *why)
 {
-    search__take_share(s);
-    enum shoal_err rc = search__prepare(s, why);
-    if (rc != SHOAL_OK || s->plan->matched == 0) {
-        return rc;
-    }
-    rc = search_and_rescore(s, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
+    TRY(search_and_rescore(s, why));
     const size_t chunks = s->g->growing_live > 0 && search__wants_growing(s) ? s->g->chunks_len : 0;
     for (size_t i = 0; i < chunks; i++) {
         if (i % (SEARCH_DEADLINE_ROWS / CHUNK_ROWS) == 0) {
-            rc = shard__check_deadline(s->shard, s->q->deadline_ns, why);
-            if (rc != SHOAL_OK) {
-                return rc;
-            }
+            TRY(shard__check_deadline(s->shard, s->q->deadline_ns, why));
         }
         scan_chunk(s, i);
     }
     return SHOAL_OK;
+}
+
+enum shoal_err search__nearest(struct search *s, struct errbuf *why)
+{
+    search__take_share(s);
+    TRY(search__prepare(s, why));
+    if (s->plan->matched == 0) {
+        return SHOAL_OK;
+    }
+    s->is_patient = s->is_patient || search__begins_patient(s);
+    TRY(search_all(s, why));
+    bool is_repeated = false;
+    TRY(search__needs_patience(s, &is_repeated, why));
+    if (!is_repeated) {
+        return SHOAL_OK;
+    }
+    s->is_patient = true;
+    s->tenant_graphs = 0;
+    *s->plan = (struct shard_plan){ .matched = s->plan->matched };
+    topk_clear(&s->top);
+    topk_clear(&s->candidates);
+    return search_all(s, why);
 }

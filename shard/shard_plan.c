@@ -69,6 +69,9 @@ void search__write_plan(const struct search *s)
         put_number(p, " at effort ", p->effort, ", recall ");
         put_words(p, recall);
     }
+    if (s->is_patient && p->segments > 0) {
+        put_words(p, ", until no more hits came");
+    }
     if (s->shared_segments > 0) {
         put_number(p, ", shared in ", s->shared_segments, " segments");
     }

@@ -33,9 +33,9 @@ static void feed_back(void *arg, const struct effort_sample *sample)
     }
 }
 
-float shard__effort_factor(const struct shard *s, const struct shard_query *q)
+float shard__effort_factor(const struct shard *s, const struct shard_query *q, enum effort_class of)
 {
-    return effort_feedback_factor(&s->feedback, q->space, q->k);
+    return effort_feedback_factor(&s->feedback, q->space, of, q->k);
 }
 
 void shard__sample_init(struct shard *s, const struct shard_config *config)
@@ -62,6 +62,8 @@ void search__offer_sample(const struct search *s, const struct shard_hit *hits, 
         .depth_max = (uint32_t)lroundf(fminf(s->depth, (float)s->wanted)),
         .applied = s->g->applied,
         .gives_feedback = search__gives_feedback(s),
+        .of = search__effort_class(s),
+        .recall = search__promised_recall(s),
     };
     recall_sampler_offer(&s->shard->sampler, &answer);
 }

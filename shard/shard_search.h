@@ -2,6 +2,7 @@
  *
  *     shard_search.c   checks a query, evaluates its filter, and has it answered by one of these:
  *     shard_nearest.c  nearness to one vector, by the indexes
+ *     shard_effort.c   the effort in each segment, for the recall that is promised
  *     shard_share.c    the hits and the effort of a shard that has a share of the points
  *     shard_pass.c     the steps of a search whose rows are judged after they are ranked
  *     shard_groups.c   which of these rows fit into groups
@@ -26,6 +27,9 @@
 
 /* Rows looked at between two looks at the clock. */
 #define SEARCH_DEADLINE_ROWS 16384u
+
+/* A patient search looks for so many hits at least: fewer come too rarely to judge by. */
+#define SEARCH_PATIENT_K_MIN 10u
 
 /* A row among candidates goes by a code: segment in the upper half, ordinal in the lower;
  * SEARCH_GROWING there, and counted from the first chunk, for growing rows. */
@@ -68,7 +72,11 @@ struct search {
     struct filter_trace trace; /* filtered */
     uint32_t tenant_graphs;    /* that answered instead of a segment's whole index */
     uint32_t shared_segments;  /* whose hits a shared scan has found */
+    /* Of the segments with a curve, the one in which an index has searched the most rows. */
+    const struct segment *judge;
+    size_t judge_rows;
     bool filtered;
+    bool is_patient;        /* The indexes decide when to stop (shard_effort.c). */
     bool is_sample;         /* It is to find what an earlier search missed. */
     struct index_hit *room; /* k and spare ones */
     struct tie_order ties;  /* of the codes of rows: by their ids */
@@ -151,12 +159,33 @@ SHOAL_MUST_CHECK enum shoal_err search__prepare(struct search *s, struct errbuf 
  * query's, which is prepared; false when it is no answer: a sparse one that shares no index with
  * it. */
 bool search__nearness(const struct search *s, const void *row, uint32_t len, float *score);
-/* Whether the query or the collection sets an effort or a recall. */
-bool search__names_effort(const struct search *s);
-/* Whether the recall of this search, which has ended, tells if the default effort is right. */
-bool search__gives_feedback(const struct search *s);
 /* Fills the topk with the rows that are nearest to the query's vector. */
 SHOAL_MUST_CHECK enum shoal_err search__nearest(struct search *s, struct errbuf *why);
+
+/* --- shard_effort.c --------------------------------------------------------------------------- */
+
+/* Whether the query or the collection sets an effort or a recall. */
+bool search__names_effort(const struct search *s);
+/* The recall that is stated, or else the default; 0 if ef or nprobe decide. */
+float search__promised_recall(const struct search *s);
+enum effort_class search__effort_class(const struct search *s);
+/* Whether the recall of this search, which has ended, tells if the effort of its class is right. */
+bool search__gives_feedback(const struct search *s);
+/* Sets the effort that the segment needs for a stated recall, or a scan. */
+void search__stated_effort(struct search *s, const struct segment *segment, float wanted,
+                           struct index_query *iq);
+/* Sets nprobe for a search that has none. */
+void search__lists_effort(const struct search *s, const struct segment *segment,
+                          struct index_query *iq);
+/* The ef for a search that has none. `segment` is NULL for a graph without a curve. */
+uint32_t search__graph_effort(const struct search *s, const struct segment *segment, uint64_t live,
+                              uint64_t rows);
+bool search__begins_patient(const struct search *s);
+/* Changes what a patient search asks of a segment. */
+void search__be_patient(const struct search *s, struct index_query *iq);
+/* Whether the search, whose topk is filled, must be repeated with patience. */
+SHOAL_MUST_CHECK enum shoal_err search__needs_patience(const struct search *s, bool *out,
+                                                       struct errbuf *why);
 
 /* --- shard_share.c ---------------------------------------------------------------------------- */
 

@@ -17,6 +17,7 @@
 #define SHOAL_SHARD_SHARD_VIEW_H
 
 #include "base/work.h"
+#include "shard/effort_feedback.h"
 #include "shard/field/field.h"
 #include "shard/field/json_path.h"
 #include "shard/filter/filter.h"
@@ -61,8 +62,9 @@ const struct shard_config *shard__config(const struct shard *s);
 void shard__space_options(struct shard *s, uint32_t space, struct space_options *out);
 /* state.mdb, for reads that need no generation of the same applied index. */
 struct state *shard__state(struct shard *s);
-/* The factor on the effort of a search that names none (effort_feedback.h). */
-float shard__effort_factor(const struct shard *s, const struct shard_query *q);
+/* The factor on the effort of a search that names no ef or nprobe. */
+float shard__effort_factor(const struct shard *s, const struct shard_query *q,
+                           enum effort_class of);
 
 /* --- views ------------------------------------------------------------------------------------ */
 

@@ -3,6 +3,7 @@
 #include "base/mem.h"
 #include "base/rand.h"
 #include "index/scan.h"
+#include "shard/segment/contrast.h"
 
 #include <assert.h>
 #include <inttypes.h>
@@ -19,7 +20,7 @@
 #define BLOCK_BYTES (24u * 1024)
 /* The disk is asked for one such window of vectors while the one before it is compared. */
 #define WINDOW_BYTES (8u << 20)
-static const uint32_t depths[RECALL_DEPTHS] = { 10, 100 };
+static const uint32_t depths[RECALL_DEPTHS] = { RECALL_DEPTH_MIN, 100 };
 /* More hits tell as much with fewer questions. */
 static const uint32_t questions[RECALL_DEPTHS] = { QUESTIONS, QUESTIONS / 4 };
 
@@ -73,24 +74,38 @@ static bool is_canceled(const struct measuring *m)
     return m->cancel != NULL && atomic_load_explicit(m->cancel, memory_order_relaxed);
 }
 
-/* Draws rows that have a vector in the space. */
-static void draw_questions(struct measuring *m)
+void recall_draw_rows(const struct segment *s, const struct segment_space *space, size_t len,
+                      uint32_t *rows, float *vectors)
 {
     struct rand_seeded rand;
-    const struct segment_manifest *info = segment_info(m->s);
-    const struct index_config *index = &m->space->index;
+    const struct segment_manifest *info = segment_info(s);
+    struct packed own = segment_dense_vectors(s, space->number);
+    uint32_t words = 0;
     rand_seeded_init(&rand, info->id);
+    for (size_t i = 0; i < len; i++) {
+        do {
+            rows[i] = (uint32_t)rand_below(&rand.source, info->rows);
+        } while (segment_vector(s, space->number, rows[i], &words) == NULL);
+        segment_read_vector_ahead(s, space->number, rows[i]);
+    }
+    for (size_t i = 0; i < len; i++) {
+        own.at = segment_vector(s, space->number, rows[i], &words);
+        packed_open(own, 1, space->index.distance, vectors + i * own.dim);
+    }
+}
+
+static void draw_questions(struct measuring *m)
+{
+    const struct index_config *index = &m->space->index;
+    uint32_t rows[QUESTIONS];
+    recall_draw_rows(m->s, m->space, QUESTIONS, rows, m->vectors);
     for (size_t i = 0; i < QUESTIONS; i++) {
         struct asked_row *q = &m->asked[i];
-        struct packed own = m->stored;
-        do {
-            uint32_t len;
-            q->row = (uint32_t)rand_below(&rand.source, info->rows);
-            own.at = segment_vector(m->s, m->space->number, q->row, &len);
-        } while (own.at == NULL);
-        q->position = (size_t)((const char *)own.at - (const char *)m->stored.at) / m->row_bytes;
+        uint32_t len;
+        const char *own = segment_vector(m->s, m->space->number, rows[i], &len);
+        q->row = rows[i];
+        q->position = (size_t)(own - (const char *)m->stored.at) / m->row_bytes;
         q->vector = m->vectors + i * index->dim;
-        packed_open(own, 1, index->distance, q->vector);
         const size_t k = i < questions[RECALL_DEPTHS - 1] ? DEPTH_MAX : depths[0];
         topk_init(&q->nearest, index->distance, m->truth + i * (DEPTH_MAX + 1), k + 1);
     }
@@ -239,6 +254,8 @@ enum shoal_err recall_measure(const struct segment *s, uint32_t space, const ato
             goto done;
         }
     }
+    const struct contrast *contrast = NULL; /* so that no search has to measure it */
+    rc = contrast_of(s, space, out, &contrast, why);
 done:
     mem_free(m.truth);
     mem_free(m.hits);
@@ -265,6 +282,15 @@ bool recall_is_extrapolated(uint32_t k)
 static float share_at(const uint16_t *found, size_t step)
 {
     return (float)found[step] / 65535.0f;
+}
+
+float recall_greatest(const struct recall_curve *c, uint32_t k)
+{
+    float greatest = 0;
+    for (size_t step = 0; step < RECALL_STEPS; step++) {
+        greatest = fmaxf(greatest, share_at(c->found[depth_for(k)], step));
+    }
+    return greatest;
 }
 
 /* The first step that found as much, or RECALL_STEPS. */

@@ -6,7 +6,8 @@
  * for as if it were not in the segment. Otherwise the graph, which links every row to its nearest,
  * makes these searches easier than real ones: on GloVe they reach .99 where other words reach .94.
  *
- * It is measured for up to 100 hits. For more, the effort is extrapolated.
+ * It is measured for up to 100 hits. For more, the effort is extrapolated. It says nothing of a
+ * query that is unlike the rows; contrast.h tells those apart.
  *
  * The curve also holds with dead rows and under filters, where a search of a graph goes on until it
  * has met as many allowed rows as it would without (index/hnsw/hnsw.c).
@@ -17,18 +18,27 @@
 
 #include "shard/segment/segment.h"
 
+/* The fewest hits that a curve is measured with. */
+#define RECALL_DEPTH_MIN 10u
+
 /* Effort of a step. */
 uint32_t recall_effort(enum index_kind kind, size_t step);
 bool recall_is_measured(const struct recall_curve *c);
 /* Whether k hits are more than curves are measured with. */
 bool recall_is_extrapolated(uint32_t k);
 
+/* Draws `len` rows that have a vector in the dense space, the same each time. Writes their ordinals
+ * and their vectors, as queries have them. */
+void recall_draw_rows(const struct segment *s, const struct segment_space *space, size_t len,
+                      uint32_t *rows, float *vectors);
 /* The curve of one dense space; others have none. Reads the vectors once, in order, for all its
  * questions. SHOAL_ECANCELED, SHOAL_ENOMEM. */
 SHOAL_MUST_CHECK enum shoal_err recall_measure(const struct segment *s, uint32_t space,
                                                const atomic_bool *cancel, struct recall_curve *out,
                                                struct errbuf *why);
 
+/* The greatest share of k neighbours that any effort found. */
+float recall_greatest(const struct recall_curve *c, uint32_t k);
 /* The least effort that found this share of k neighbours, and what it found; 0 when none did, or
  * nothing was measured: only a scan will do. */
 uint32_t recall_effort_for(enum index_kind kind, const struct recall_curve *c, uint32_t k,

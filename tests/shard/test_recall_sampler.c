@@ -16,6 +16,8 @@ struct fixture {
     struct pool *pool;
     struct recall_sampler sampler;
     uint64_t applied;  /* of the shard, when it is scanned */
+    uint32_t deleted;  /* so many of the nearest points, since the search */
+    uint32_t added;    /* so many points that are nearer than all */
     uint64_t takes_ns; /* a scan */
     bool on_disk;
     unsigned scans;
@@ -23,7 +25,7 @@ struct fixture {
     size_t live_before;
 };
 
-/* The truth is 1, 2, .. 10; smaller is nearer. */
+/* Point n has the score n; smaller is nearer. The truth is 1, 2, .. 10 unless it was written. */
 static enum shoal_err scan(void *arg, const struct shard_query *q, struct recall_truth *out)
 {
     struct fixture *f = arg;
@@ -34,7 +36,10 @@ static enum shoal_err scan(void *arg, const struct shard_query *q, struct recall
     assert_int_equal(filter_print(q->filter, &test_filters, &filter, NULL), SHOAL_OK);
     assert_true(slice_is(filter, FILTER));
     for (uint32_t i = 0; i < K; i++) {
-        out->hits[i] = (struct shard_hit){ .score = (float)(i + 1) };
+        const uint32_t n = i < f->added ? 0 : i + 1 + f->deleted - f->added;
+        out->hits[i] = (struct shard_hit){ .id = point_id_num(n),
+                                           .version = n == 0 ? f->applied : 7,
+                                           .score = (float)n };
     }
     out->len = K;
     out->applied = f->applied;
@@ -81,7 +86,8 @@ static void offer(struct fixture *f, const struct shard_query *like, uint32_t ri
     struct shard_hit hits[K];
     struct shard_query q = *like;
     for (uint32_t i = 0; i < K; i++) {
-        hits[i] = (struct shard_hit){ .score = (float)(i < right ? i + 1 : 100 + i) };
+        const uint32_t n = i < right ? i + 1 : 100 + i;
+        hits[i] = (struct shard_hit){ .id = point_id_num(n), .score = (float)n };
     }
     q.vector = vector;
     q.filter = test_filter(FILTER);
@@ -148,10 +154,27 @@ static void test_what_cannot_be_compared_is_not_kept(void **state)
         offer(f, &others[i], K);
     }
     assert_int_equal(f->scans, 0);
-    f->applied = 8; /* something was written meanwhile */
-    offer(f, &(const struct shard_query){ .k = K }, K);
-    assert_int_equal(f->scans, 1);
-    assert_int_equal(f->neighbours, 0);
+}
+
+static void test_points_that_were_written_meanwhile_are_left_out(void **state)
+{
+    struct fixture *f = *state;
+    static const struct {
+        uint32_t right, deleted, added;
+        uint32_t neighbours, found;
+    } cases[] = { { 8, 0, 0, 10, 8 }, { 10, 3, 0, 7, 7 }, { 8, 3, 0, 7, 5 },
+                  { 10, 0, 3, 7, 7 }, { 5, 0, 3, 7, 5 },  { 6, 2, 3, 7, 4 },
+                  { 10, 0, 10, 0, 0 } };
+    f->applied = 8;
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        f->deleted = cases[i].deleted;
+        f->added = cases[i].added;
+        f->neighbours = f->found = 0;
+        offer(f, &(const struct shard_query){ .k = K }, cases[i].right);
+        assert_int_equal(f->neighbours, cases[i].neighbours);
+        assert_int_equal(f->found, cases[i].found);
+        clock_manual_advance_ns(&f->clock, SECOND);
+    }
 }
 
 int main(void)
@@ -162,6 +185,7 @@ int main(void)
         CASE(test_neighbours_that_were_found_are_counted),
         CASE(test_scans_take_a_small_part_of_the_time),
         CASE(test_what_cannot_be_compared_is_not_kept),
+        CASE(test_points_that_were_written_meanwhile_are_left_out),
     };
     return cmocka_run_group_tests_name("recall sampler", tests, NULL, NULL);
 }

@@ -2,6 +2,7 @@
 #include "tests/shard/test_shard_world.h"
 
 #include "base/metrics.h"
+#include "shard/segment/segment_file.h"
 #include "shard/shard_private.h"
 #include "shard/shard_search.h"
 
@@ -111,13 +112,6 @@ static void test_a_shard_with_a_share_is_measured_at_that_depth(void **state)
     assert_int_equal(found(w), 2);
 }
 
-/* The points lie in clusters, and these queries lie between them. */
-static struct shard_query far_query(struct world *w, uint32_t k, float vector[WORLD_DIM])
-{
-    test_vector(&w->rand.source, DISTANCE_COSINE, WORLD_DIM, vector);
-    return (struct shard_query){ .vector = vector, .k = k };
-}
-
 static void search_sampled(struct world *w, const struct shard_query *q, struct shard_hit *hits)
 {
     struct shard_plan plan;
@@ -130,14 +124,18 @@ static void search_sampled(struct world *w, const struct shard_query *q, struct 
 }
 
 /* In thousandths, over so many rounds of the feedback. */
-static uint32_t recall_of_far_queries(struct world *w, uint32_t k, uint32_t rounds)
+static uint32_t recall_of(struct world *w, struct shard_query like, uint32_t rounds)
 {
+    const uint32_t k = like.k;
     uint32_t met = 0;
     for (uint32_t i = 0; i < rounds * EFFORT_ROUND_SAMPLES; i++) {
         float vector[WORLD_DIM];
         struct shard_hit hits[EFFORT_K_MAX];
         struct shard_hit truth[EFFORT_K_MAX];
-        struct shard_query q = far_query(w, k, vector);
+        struct shard_query q = like;
+        test_clustered(&w->rand.source, DISTANCE_COSINE, WORLD_DIM, w->centers, WORLD_CENTERS,
+                       vector);
+        q.vector = vector;
         search_sampled(w, &q, hits);
         q.params.exact = true;
         search_sampled(w, &q, truth);
@@ -156,13 +154,29 @@ static void open_lists(struct world *w)
     world_optimize(w);
 }
 
-static void test_the_default_effort_follows_the_queries(void **state)
+/* As if the rows had been far easier to find than the hits of the queries are. */
+static void flatter_curve(struct world *w)
+{
+    struct generation *g = shard__pin(w->shard);
+    struct recall_curve *c = &g->segments[0].segment->spaces[0].recall;
+    for (size_t depth = 0; depth < RECALL_DEPTHS; depth++) {
+        memmove(c->found[depth], c->found[depth] + 3, (RECALL_STEPS - 3) * sizeof(uint16_t));
+    }
+    generation_unref(g);
+}
+
+static void test_the_effort_follows_the_queries(void **state)
 {
     struct world *w = *state;
     open_lists(w);
-    for (uint32_t k = K; k <= EFFORT_K_MAX; k *= 10) {
-        (void)recall_of_far_queries(w, k, 5); /* about .85 at first */
-        assert_in_range(recall_of_far_queries(w, k, 15), 950, 980);
+    flatter_curve(w);
+    const struct shard_query searches[] = { { .k = K },
+                                            { .k = EFFORT_K_MAX },
+                                            { .k = K, .params.min_recall = 0.95f } };
+    for (size_t i = 0; i < sizeof(searches) / sizeof(searches[0]); i++) {
+        assert_in_range(recall_of(w, searches[i], 1), 0, 930);
+        (void)recall_of(w, searches[i], 4);
+        assert_in_range(recall_of(w, searches[i], 15), 950, 980);
     }
 }
 
@@ -173,7 +187,8 @@ static void test_other_searches_give_no_feedback(void **state)
     const struct shard_query others[] = {
         { .k = K, .params.nprobe = 1 },
         { .k = K, .params.ef = K },
-        { .k = K, .params.min_recall = 0.5f },
+        { .k = K, .params.min_recall = 0.5f }, /* It has a factor of its own. */
+        { .k = K, .params.miss_weight = 2 },
         { .k = K, .params.oversampling = 1 },
         { .k = K, .filter = test_filter("{\"must_not\":{\"has_id\":[2]}}") },
         { .k = EFFORT_K_MAX + 1 },
@@ -186,11 +201,11 @@ static void test_other_searches_give_no_feedback(void **state)
             search_sampled(w, &q, hits);
         }
         assert_int_equal(sampled(w), (i + 1) * EFFORT_ROUND_SAMPLES * K);
-        assert_true(shard__effort_factor(w->shard, &q) == 1);
+        assert_true(shard__effort_factor(w->shard, &q, EFFORT_DEFAULT) == 1);
     }
 }
 
-static void test_a_write_meanwhile_spoils_a_sample(void **state)
+static void test_a_sample_counts_beside_writes(void **state)
 {
     struct world *w = *state;
     world_open_shard(w);
@@ -199,12 +214,21 @@ static void test_a_write_meanwhile_spoils_a_sample(void **state)
     struct generation *g = shard__pin(w->shard);
     struct shard_hit hits[K] = { 0 };
     const struct shard_query q = { .vector = w->points[3].vector, .k = K };
-    world_upsert(w, 0, 1, 1);
-    struct shard_plan plan = { .segments = 1 };
+    struct shard_plan plan;
+    size_t n = 0;
+    struct shard_query exact = q;
+    exact.params.exact = true;
+    assert_int_equal(shard_search(w->shard, &exact, hits, &n, &plan, NULL), SHOAL_OK);
+    const uint32_t second = world_number(&hits[1].id);
+    const uint32_t fifth = world_number(&hits[4].id);
+    world_delete(w, second, second + 1, 1);
+    world_put(w, &fifth, 1);
+    plan = (struct shard_plan){ .segments = 1 };
     const struct search overtaken = { .shard = w->shard, .q = &q, .g = g, .plan = &plan };
     search__offer_sample(&overtaken, hits, K);
     recall_sampler_wait(&w->shard->sampler);
-    assert_int_equal(sampled(w), 0);
+    assert_int_equal(sampled(w), K - 2);
+    assert_int_equal(found(w), K - 2);
     generation_unref(g);
 }
 
@@ -243,9 +267,9 @@ int main(void)
     const struct CMUnitTest tests[] = {
         CASE(test_searches_are_measured_beside_a_scan),
         CASE(test_a_shard_with_a_share_is_measured_at_that_depth),
-        CASE(test_the_default_effort_follows_the_queries),
+        CASE(test_the_effort_follows_the_queries),
         CASE(test_other_searches_give_no_feedback),
-        CASE(test_a_write_meanwhile_spoils_a_sample),
+        CASE(test_a_sample_counts_beside_writes),
         CASE(test_closing_waits_for_what_is_kept),
         CASE(test_closing_ends_a_scan_early),
     };
