@@ -2,6 +2,12 @@
 
 #include <math.h>
 
+/* A search misses those candidates that lie apart from the others, and MMR prefers just these. */
+float mmr_miss_weight(float diversity, size_t candidates, size_t k)
+{
+    return diversity > 0 && k > 0 && candidates > k ? (float)candidates / (float)k : 0;
+}
+
 /* To the query, or of two candidates. */
 static float relevance_of(const struct mmr *m, size_t i)
 {
@@ -40,7 +46,9 @@ enum shoal_err mmr_choose(const struct mmr *m, size_t k, struct arena *arena, si
             const float score = first
                                     ? relevance[i]
                                     : (1 - m->diversity) * relevance[i] - m->diversity * likest[i];
-            if (!taken[i] && (best == m->len || score > best_score)) {
+            if (!taken[i] && (best == m->len || score > best_score ||
+                              (score == best_score &&
+                               point_id_compare(&m->hits[i].id, &m->hits[best].id) < 0))) {
                 best = i;
                 best_score = score;
             }

@@ -28,6 +28,9 @@ static struct shard_query query_of(const struct plan_run *run, const struct plan
     q.space = node->space;
     q.k = k < SEARCH_K_MAX ? (uint32_t)k : SEARCH_K_MAX;
     q.params = node->params.search;
+    if (node->mmr.asked) {
+        q.params.miss_weight = mmr_miss_weight(node->mmr.diversity, step->candidates, step->limit);
+    }
     q.has_threshold = node->has_threshold;
     q.threshold = node->threshold;
     q.shared_scan = run->plan->shared_scan;
@@ -190,6 +193,7 @@ static enum shoal_err choose_diverse(struct plan_run *run, struct plan_step *ste
                      .query_len = step->by.vector_len,
                      .vectors = vectors,
                      .lens = lens,
+                     .hits = hits,
                      .diversity = step->node->mmr.diversity,
                      .clock = run->ctx->clock,
                      .deadline_ns = run->ctx->deadline_ns };

@@ -161,3 +161,30 @@ def test_more_hits_than_a_cluster_has_keep_their_recall(filled, distance):
     exact = hits(exact=True)
     assert len(hits() & exact) >= 0.95 * len(exact)
     assert len(hits(min_recall=0.99) & exact) >= 0.98 * len(exact)
+
+
+@pytest.mark.parametrize("shards", [1, 2])
+def test_mmr_and_unlike_queries_keep_their_recall(filled, shards):
+    """MMR prefers the candidates from other clusters, which few lists miss."""
+    server, _ = filled
+    r = np.random.default_rng(SEED)
+    rows = r.normal(size=(80, 64))[r.integers(80, size=POINTS + 60)]
+    rows = (rows + 0.8 * r.normal(size=rows.shape)).round(3).tolist()
+    path = f"/collections/diverse{shards}"
+    server.ok("PUT", path, {"vectors": {"size": 64, "distance": "Cosine"}, "shard_number": shards})
+    server.ok("PUT", f"{path}/points?wait=true",
+              {"batch": {"ids": list(range(POINTS)), "vectors": rows[:POINTS]}})
+    server.ok("POST", f"/v1{path}/optimize")
+
+    def hits(queries, **params):
+        answers = server.ok("POST", f"{path}/points/query/batch", {
+            "searches": [{"query": q, "limit": 10, "params": params} for q in queries]})
+        return {(i, hit["id"]) for i, answer in enumerate(answers) for hit in answer["points"]}
+
+    unlike = r.normal(size=(60, 64)).round(3).tolist()
+    mmr = {"diversity": 0.5, "candidates_limit": 100}
+    for queries in (unlike, *([{"nearest": v, "mmr": mmr} for v in vectors]
+                              for vectors in (rows[POINTS:], unlike))):
+        exact = hits(queries, exact=True)
+        assert len(hits(queries) & exact) >= 0.95 * len(exact)
+        assert len(hits(queries, min_recall=0.95) & exact) >= 0.95 * len(exact)

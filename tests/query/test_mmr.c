@@ -32,6 +32,12 @@ static const float query[] = { 1, 0 };
 static const float rows[][2] = { { 0.6f, 0.8f }, { 1, 0 }, { 0.999f, 0.0447f }, { -1, 0 } };
 static const float *const vectors[] = { rows[0], rows[1], rows[2], rows[3] };
 static const uint32_t lens[LEN(vectors)];
+static const struct shard_hit hits[LEN(vectors)] = {
+    { .id = { .kind = POINT_ID_NUM, .value.num = 7 } },
+    { .id = { .kind = POINT_ID_NUM, .value.num = 9 } },
+    { .id = { .kind = POINT_ID_NUM, .value.num = 3 } },
+    { .id = { .kind = POINT_ID_NUM, .value.num = 5 } },
+};
 static const struct space plane = { .dim = 2, .distance = DISTANCE_DOT };
 
 static void assert_choice(enum distance d, float diversity, size_t k, const size_t *expected,
@@ -42,6 +48,7 @@ static void assert_choice(enum distance d, float diversity, size_t k, const size
                            .query = query,
                            .vectors = vectors,
                            .lens = lens,
+                           .hits = hits,
                            .len = LEN(vectors),
                            .diversity = diversity,
                            .clock = clock_real(),
@@ -71,6 +78,26 @@ static void test_diversity_passes_over_the_double(void **state)
     assert_choice(DISTANCE_COSINE, 1, 3, full, 3);
 }
 
+static void test_equal_candidates_are_chosen_by_id(void **state)
+{
+    (void)state;
+    const float *const copies[] = { rows[0], rows[0], rows[0], rows[0] };
+    const struct mmr m = { .space = &plane,
+                           .query = query,
+                           .vectors = copies,
+                           .lens = lens,
+                           .hits = hits,
+                           .len = LEN(copies),
+                           .diversity = 0.5f,
+                           .clock = clock_real(),
+                           .deadline_ns = UINT64_MAX };
+    const size_t by_id[] = { 2, 3, 0, 1 };
+    size_t chosen[LEN(copies)];
+    size_t len = 0;
+    assert_int_equal(mmr_choose(&m, 4, &arena, chosen, &len), SHOAL_OK);
+    assert_memory_equal(chosen, by_id, sizeof(by_id));
+}
+
 static void test_of_nothing_nothing_is_chosen(void **state)
 {
     (void)state;
@@ -88,6 +115,7 @@ static void test_a_full_arena_is_told(void **state)
                            .query = query,
                            .vectors = vectors,
                            .lens = lens,
+                           .hits = hits,
                            .len = 4,
                            .clock = clock_real(),
                            .deadline_ns = UINT64_MAX };
@@ -106,6 +134,7 @@ static void test_it_ends_by_the_deadline(void **state)
                            .query = query,
                            .vectors = vectors,
                            .lens = lens,
+                           .hits = hits,
                            .len = LEN(vectors),
                            .clock = clock_real(),
                            .deadline_ns = 1 };
@@ -121,6 +150,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(test_relevance_alone_is_the_order_of_a_search),
         TEST(test_diversity_passes_over_the_double),
+        TEST(test_equal_candidates_are_chosen_by_id),
         TEST(test_of_nothing_nothing_is_chosen),
         TEST(test_a_full_arena_is_told),
         TEST(test_it_ends_by_the_deadline),
