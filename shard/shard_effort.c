@@ -8,9 +8,9 @@
  *     patience    a search for which the curve says nothing goes on until no more hits come
  *                 (index/patience.h)
  *
- * A search is patient if its hits show that the query is unlike the rows (segment/contrast.h); it is
- * then repeated. One with a miss_weight is patient at once, since it needs a recall that the few
- * questions of a curve cannot measure. */
+ * A search is repeated with patience if its hits show that the query is unlike the rows
+ * (segment/contrast.h). One with a miss_weight is patient at once, since it needs a recall that the
+ * few questions of a curve cannot measure. */
 #include "shard/effort_feedback.h"
 #include "shard/segment/contrast.h"
 #include "shard/segment/recall.h"
@@ -77,7 +77,7 @@ bool search__gives_feedback(const struct search *s)
 
 /* The effort as live recall has corrected it. A search that is not plain gets only an increase,
  * since no sample would show what a decrease costs it. No increase goes beyond the end of the
- * curves, where more effort hardly finds more. The factor of a patient search is on its patience. */
+ * curves, where more effort hardly finds more. A patient search has its factor on patience. */
 static uint32_t corrected_effort(const struct search *s, enum index_kind kind, float effort)
 {
     const enum effort_class of = search__effort_class(s);
@@ -108,7 +108,7 @@ void search__stated_effort(struct search *s, const struct segment *segment, floa
     const float aim = fminf(1 - ((1 - wanted) * STATED_MISSES), recall_greatest(curve, s->q->k));
     float expected = 0;
     float effort = (float)recall_effort_for(kind, curve, s->q->k, aim, &expected);
-    if (aim < wanted || effort == 0) {
+    if (wanted >= 1 || aim < wanted || effort == 0) { /* No sample shows that nothing is missed. */
         iq->exact = true;
         return;
     }
@@ -197,10 +197,12 @@ bool search__begins_patient(const struct search *s)
  * looks for all hits and begins anew: it can only judge by the hits that it finds itself. */
 void search__be_patient(const struct search *s, struct index_query *iq)
 {
+    if (iq->exact) {
+        return;
+    }
     const float factor = shard__effort_factor(s->shard, s->q, EFFORT_PATIENT);
     const float weight = fmaxf(s->q->params.miss_weight, 1) * factor * factor;
     iq->missed_max = (1 - search__promised_recall(s)) / weight;
-    iq->exact = iq->exact || iq->missed_max == 0;
     iq->k = iq->k > SEARCH_PATIENT_K_MIN ? iq->k : SEARCH_PATIENT_K_MIN;
     iq->progress = NULL;
 }
@@ -233,7 +235,7 @@ enum shoal_err search__needs_patience(const struct search *s, bool *out, struct 
         return SHOAL_OK;
     }
     const struct contrast *contrast = NULL;
-    TRY(contrast_of(segment, s->q->space, segment_recall(segment, s->q->space), &contrast, why));
+    TRY(contrast_of(segment, s->q->space, &contrast, why));
     const size_t rank = s->filtered || s->k > CONTRAST_RANK ? CONTRAST_RANK : s->k;
     const float worst = contrast_worst_usual(contrast, s->vector, rank, tolerance_of(s));
     *out = !has_hits_within(s, worst);

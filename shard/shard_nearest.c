@@ -368,7 +368,9 @@ static enum shoal_err search_segment(struct search *s, size_t i, struct errbuf *
     }
     ask_segment(s, i, &filter, &iq);
     if (find_tenant(s, v->segment, &iq, &tenant)) {
-        iq.ef = iq.ef == 0 ? search__graph_effort(s, NULL, filter.allowed_len, s->matched.len) : iq.ef;
+        if (iq.ef == 0) {
+            iq.ef = search__graph_effort(s, NULL, filter.allowed_len, s->matched.len);
+        }
         rc = segment_search_tenant(v->segment, s->q->space, tenant, &iq, s->room, &n, why);
         s->tenant_graphs++;
     } else if (is_whole_tenant(s, i)) { /* found damaged since, and nothing else lists its rows */

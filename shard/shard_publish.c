@@ -25,6 +25,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/scope.h"
+#include "shard/segment/contrast.h"
 #include "shard/segment/segment_prior.h"
 #include "shard/shard_private.h"
 #include "shard/shard_room.h"
@@ -262,6 +263,10 @@ static enum shoal_err measure_recall(struct segment_job *b, struct errbuf *why)
             TRY(recall_measure(b->segment, space, &b->s->builder.cancel, &c, why));
         }
         segment_set_recall(b->segment, space, &c);
+        if (recall_is_measured(&c)) { /* Otherwise the first search would measure the contrast. */
+            const struct contrast *contrast = NULL;
+            TRY(contrast_of(b->segment, space, &contrast, why));
+        }
     }
     return SHOAL_OK;
 }

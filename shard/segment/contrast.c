@@ -146,8 +146,7 @@ static enum shoal_err measure(struct contrast *c, struct errbuf *why)
     return SHOAL_OK;
 }
 
-enum shoal_err contrast_of(const struct segment *s, uint32_t space,
-                           const struct recall_curve *curve, const struct contrast **out,
+enum shoal_err contrast_of(const struct segment *s, uint32_t space, const struct contrast **out,
                            struct errbuf *why)
 {
     uint32_t i = 0;
@@ -164,6 +163,7 @@ enum shoal_err contrast_of(const struct segment *s, uint32_t space,
     if (c == NULL) {
         return err_set(why, SHOAL_ENOMEM, "out of memory to measure an index");
     }
+    const struct recall_curve *curve = &s->spaces[i].recall;
     float expected = 0;
     c->segment = s;
     c->space = &s->m.spaces[i];

@@ -23,7 +23,6 @@ struct contrast;
 /* Of a dense space with a measured curve. *out lives as long as the segment. The first call makes
  * some dozens of cheap searches. SHOAL_ENOMEM, SHOAL_ECORRUPT. */
 SHOAL_MUST_CHECK enum shoal_err contrast_of(const struct segment *s, uint32_t space,
-                                            const struct recall_curve *curve,
                                             const struct contrast **out, struct errbuf *why);
 /* The worst score that the hit of a rank, from 1 on, has for a query that is like the rows. With a
  * tolerance of 0 one row in ten has a worse one, with -1 every second, and with 1 hardly any. */

@@ -3,7 +3,6 @@
 #include "base/mem.h"
 #include "base/rand.h"
 #include "index/scan.h"
-#include "shard/segment/contrast.h"
 
 #include <assert.h>
 #include <inttypes.h>
@@ -254,8 +253,6 @@ enum shoal_err recall_measure(const struct segment *s, uint32_t space, const ato
             goto done;
         }
     }
-    const struct contrast *contrast = NULL; /* so that no search has to measure it */
-    rc = contrast_of(s, space, out, &contrast, why);
 done:
     mem_free(m.truth);
     mem_free(m.hits);

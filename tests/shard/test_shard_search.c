@@ -546,7 +546,7 @@ static void test_a_wanted_recall_chooses_the_effort(void **state)
     assert_true(low.recall >= 0.5f && high.recall >= 0.97f);
     assert_non_null(strstr(high.text, "recall"));
     assert_int_equal(plan_for(w, 0, 0).effort, 0);
-    assert_int_equal(plan_for(w, 1, 0).scanned > 0 || plan_for(w, 1, 0).recall == 1, true);
+    assert_int_equal(plan_for(w, 1, 0).scanned, POINTS);
     /* What was measured is kept; a query's own wish counts more than its ef, and its ef more than
      * the shard's target. */
     w->config.options.spaces[0].recall_target = 0.97f;
