@@ -9,15 +9,15 @@
 /* A look reads the whole shortlist, so the work grows by this factor between two. */
 #define LOOK_GROWTH 1.125
 
-struct patience patience_of(const struct index_query *q)
+struct index_patience index_patience_of(const struct index_query *q)
 {
     const double misses = (double)q->missed_max * (double)q->k;
-    return (struct patience){ .k = q->k,
-                              .times = misses > 0 ? 1 + (TIMES_PER_ROOT / sqrt(misses)) : 0,
-                              .mark = INFINITY };
+    return (struct index_patience){ .k = q->k,
+                                    .times = misses > 0 ? 1 + (TIMES_PER_ROOT / sqrt(misses)) : 0,
+                                    .mark = INFINITY };
 }
 
-void patience_look(struct patience *p, struct shortlist *best, double work)
+void index_patience_look(struct index_patience *p, struct shortlist *best, double work)
 {
     size_t within = 0;
     for (size_t i = 0; i < best->len; i++) {

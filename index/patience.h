@@ -12,7 +12,7 @@
 #include "index/index.h"
 #include "index/shortlist.h"
 
-struct patience {
+struct index_patience {
     size_t k;
     double times; /* 0: the search trusts its effort */
     double until; /* The search goes on up to this work. */
@@ -22,13 +22,13 @@ struct patience {
     size_t marked;
 };
 
-struct patience patience_of(const struct index_query *q);
-/* Whether patience_look is due after so much work, in any unit that the search keeps to. */
-static inline bool patience_is_due(const struct patience *p, double work)
+struct index_patience index_patience_of(const struct index_query *q);
+/* Whether index_patience_look is due after so much work, in any unit that the search keeps to. */
+static inline bool index_patience_is_due(const struct index_patience *p, double work)
 {
     return p->times > 0 && (work >= p->next_look || work >= p->until);
 }
 /* Extends `until` if the k best have changed. `best` has all rows so far, and may be reordered. */
-void patience_look(struct patience *p, struct shortlist *best, double work);
+void index_patience_look(struct index_patience *p, struct shortlist *best, double work);
 
 #endif

@@ -167,14 +167,14 @@ static enum shoal_err walk_patiently(const struct hnsw *h, const struct index_sp
                                      struct shortlist *best, struct errbuf *why)
 {
     const size_t allowed = space->progress->allowed;
-    struct patience patience = patience_of(q);
+    struct index_patience patience = index_patience_of(q);
     bool gave_up = walk_cost(h, space, effort_for(space, ef_min, q->k, allowed).expand_min) >=
                    (double)allowed;
     for (size_t ef = q->k; !gave_up && ef < best->k; ef += ef / PATIENT_STEP_SHARE + 1) {
         const struct hnsw_effort effort = effort_for(space, ef, q->k, allowed);
         TRY(hnsw_walk_on(h, space, &effort, q->filter, best, &gave_up, why));
         const double work = (double)((const struct walker *)space->progress->own)->so_far.visits;
-        patience_look(&patience, best, work);
+        index_patience_look(&patience, best, work);
         if (!gave_up && ef >= ef_min && work >= patience.until) {
             return SHOAL_OK;
         }

@@ -97,7 +97,7 @@ struct probing {
     double lacking;      /* the most allowed rows that the lists read so far have lacked */
     /* Its rows and gains when it last doubled its rows, and whether that brought few. */
     size_t doubled_rows, doubled_gains;
-    struct patience patience;
+    struct index_patience patience;
     bool is_settled;
     bool ignores_links;
     bool weighs;
@@ -118,8 +118,8 @@ static void note_lacking(struct probing *p, size_t read)
 static bool reads_on(struct probing *p, size_t lists, size_t read)
 {
     note_lacking(p, read);
-    if (patience_is_due(&p->patience, (double)read)) {
-        patience_look(&p->patience, p->best, (double)read);
+    if (index_patience_is_due(&p->patience, (double)read)) {
+        index_patience_look(&p->patience, p->best, (double)read);
     }
     return lists < p->lists || read < p->rows || (double)read < p->lacking * ROWS_PER_HIT ||
            (double)read < p->patience.until;
@@ -300,9 +300,9 @@ static bool sift_lists(struct probing *p, struct ivf_sift *sift)
         const bool goes_on = has_next &&
                              wants(p, sift, at + 1, &next, read + ivf_sift_len(sift, &list));
         read += ivf_sift_list(sift, &list, goes_on ? &next : NULL);
-        if (patience_is_due(&p->patience, (double)read)) {
+        if (index_patience_is_due(&p->patience, (double)read)) {
             ivf_sift_flush(sift);
-            patience_look(&p->patience, p->best, (double)read);
+            index_patience_look(&p->patience, p->best, (double)read);
         }
         note_gains(p, sift, read);
         note_lacking(p, read);
@@ -464,7 +464,7 @@ enum shoal_err ivf__search(const void *state, const struct index_space *space,
     /* Links would flatter the curve of recall (ivf_tune.c). And a walk marks rows as met that it
      * has not compared, which a continued search would miss. */
     p.ignores_links = q->has_left_out || space->progress != NULL || q->missed_max > 0;
-    p.patience = patience_of(q);
+    p.patience = index_patience_of(q);
     return search(&p, why);
 }
 
