@@ -19,23 +19,26 @@
 #include <math.h>
 
 /* Of a segment where nobody asked for another. */
-#define EF_LEAST 10u
+#define EF_LEAST 10U
 /* By what a search goes where nobody asked for an effort or a recall, so that it finds .95: a
  * segment's curve is measured with few questions, and may say .02 too much. */
-#define RECALL_DEFAULT 0.97f
+#define RECALL_DEFAULT 0.97F
 /* Questions are farther from passages than these from each other, which the curve is measured with:
  * where it says .97, lists of sentences find .95 for questions, and .97 where it says .98. A graph
  * has its default effort at least. Live recall corrects both (effort_feedback.h). */
-#define RECALL_DEFAULT_LISTS 0.98f
+#define RECALL_DEFAULT_LISTS 0.98F
 /* For both reasons a stated recall goes by this part of the misses that it allows. */
 #define STATED_MISSES ((1 - RECALL_DEFAULT_LISTS) / (1 - EFFORT_RECALL_DEFAULT))
 /* A graph misses about so many of its ef nearest rows; a curve is not measured beyond this. */
-#define EF_MISSES 1.3f
-#define EF_RECALL_MAX 0.998f
+#define EF_MISSES 1.3F
+#define EF_RECALL_MAX 0.998F
 /* A search that scans more than one row in so many says too little about the indexes. */
-#define FEW_SCANNED 4u
+#define FEW_SCANNED 4U
 /* A search that may miss so many times less than the default tolerates one step less contrast. */
 #define MISSES_PER_TOLERANCE 5.0F
+/* Among sentences (MiniLM), questions find .96 at a tolerance of 1 to 1.5, .95 up to 2, and .91
+ * beyond. A third of them lie beyond 1, and all together find .97 without a repetition. */
+#define TOLERANCE_DEFAULT 2.0F
 
 bool search__names_effort(const struct search *s)
 {
@@ -151,7 +154,7 @@ static uint32_t lists_effort(const struct search *s, const struct segment *segme
         }
         return corrected_effort(s, INDEX_IVF_FLAT, nprobe);
     }
-    const float wanted = fminf(1 - EF_MISSES / (float)(ef < EF_LEAST ? EF_LEAST : ef),
+    const float wanted = fminf(1 - (EF_MISSES / (float)(ef < EF_LEAST ? EF_LEAST : ef)),
                                EF_RECALL_MAX);
     float expected = 0;
     const uint32_t effort = recall_effort_for(INDEX_IVF_FLAT, curve, s->q->k, wanted, &expected);
@@ -220,10 +223,14 @@ static bool has_hits_within(const struct search *s, float worst)
     return lacking == 0;
 }
 
-/* As contrast_worst_usual has it: 1 up to the default recall, and 0 at .99. */
+/* As contrast_worst_usual has it. For a stated recall it is 1 up to .95, and 0 at .99. */
 static float tolerance_of(const struct search *s)
 {
-    const float misses = (1 - search__promised_recall(s)) / (1 - EFFORT_RECALL_DEFAULT);
+    const float stated = search__wanted_recall(s->q, &s->options);
+    if (stated == 0) {
+        return TOLERANCE_DEFAULT;
+    }
+    const float misses = (1 - stated) / (1 - EFFORT_RECALL_DEFAULT);
     return misses >= 1 ? 1 : fmaxf(1 + (logf(misses) / logf(MISSES_PER_TOLERANCE)), -1);
 }
 
