@@ -6,7 +6,8 @@ rows, for plain searches and for MMR, by default and with min_recall.
 
 The rows lie in clusters. With --vectors they are DIR/base.f32, and every other DIR/*.f32 is a kind
 of query. Each cell has the share of an exact search's hits that were found, and the server's CPU
-time for a query, with its JSON. With --keep, a second build can search the same files.
+time for a query, with its JSON, in the fastest of three rounds.
+With --keep, a second build can search the same files.
 """
 
 import argparse
@@ -22,7 +23,7 @@ from server import Server
 Rows = NDArray[np.floating[Any]]
 PATH = "/collections/c"
 BATCH = 1000
-MMR = {"diversity": 0.5, "candidates_limit": 100}
+ROUNDS = 3
 
 
 def clustered(args: argparse.Namespace) -> tuple[Rows, dict[str, Rows]]:
@@ -69,13 +70,18 @@ def search(server: Server, queries: list[Any], limit: int,
     return [{hit["id"] for hit in answer["points"]} for answer in answers]
 
 
+def cpu_us(server: Server, queries: list[Any], limit: int, params: dict[str, Any]) -> float:
+    before = server.cpu_s()
+    search(server, queries, limit, params)
+    return float(server.cpu_s() - before) * 1e6 / len(queries)
+
+
 def measure(server: Server, queries: list[Any], limit: int, recalls: list[float]) -> str:
     exact = search(server, queries, limit, {"exact": True})
     cells = []
     for params in [{}, *({"min_recall": recall} for recall in recalls)]:
-        before = server.cpu_s()
         found = search(server, queries, limit, params)
-        us = (server.cpu_s() - before) * 1e6 / len(queries)
+        us = min(cpu_us(server, queries, limit, params) for _ in range(ROUNDS))
         met = sum(len(own & true) for own, true in zip(found, exact, strict=True))
         cells.append(f"{met / sum(map(len, exact)):7.3f} {us:5.0f} us")
     return "".join(cells)
@@ -91,7 +97,7 @@ def parse() -> argparse.Namespace:
     parser.add_argument("--recalls", type=float, nargs="*", default=[0.95, 0.99])
     for name, default in {"index": "auto", "distance": "Cosine", "shards": 1, "rows": 20000,
                           "dim": 128, "clusters": 200, "spread": 0.8, "queries": 100,
-                          "seed": 1}.items():
+                          "seed": 1, "candidates": 100}.items():
         parser.add_argument(f"--{name}", type=type(default), default=default)
     return parser.parse_args()
 
@@ -112,7 +118,8 @@ def main() -> None:
                 queries = listed(vectors)
                 for limit in args.limits:
                     print(f"{kind:10} {limit:<7}{measure(server, queries, limit, args.recalls)}")
-                diverse = [{"nearest": query, "mmr": MMR} for query in queries]
+                mmr = {"diversity": 0.5, "candidates_limit": args.candidates}
+                diverse = [{"nearest": query, "mmr": mmr} for query in queries]
                 print(f"{kind:10} MMR    {measure(server, diverse, 10, args.recalls)}", flush=True)
 
 
