@@ -241,7 +241,7 @@ enum shoal_err search__needs_patience(const struct search *s, bool *out, struct 
     if (s->is_patient || segment == NULL || !may_be_patient(s)) {
         return SHOAL_OK;
     }
-    const struct contrast *contrast = NULL;
+    const struct segment_contrast *contrast = NULL;
     TRY(contrast_of(segment, s->q->space, &contrast, why));
     const size_t rank = s->filtered || s->k > CONTRAST_RANK ? CONTRAST_RANK : s->k;
     const float worst = contrast_worst_usual(contrast, s->vector, rank, tolerance_of(s));

@@ -264,7 +264,7 @@ static enum shoal_err measure_recall(struct segment_job *b, struct errbuf *why)
         }
         segment_set_recall(b->segment, space, &c);
         if (recall_is_measured(&c)) { /* Otherwise the first search would measure the contrast. */
-            const struct contrast *contrast = NULL;
+            const struct segment_contrast *contrast = NULL;
             TRY(contrast_of(b->segment, space, &contrast, why));
         }
     }

@@ -16,7 +16,7 @@
 #define PROBE_RECALL 0.9F
 #define HIGH_QUANTILE 0.9
 
-struct contrast {
+struct segment_contrast {
     const struct segment *segment;
     const struct segment_space *space;
     uint32_t effort; /* of a probe */
@@ -35,18 +35,18 @@ struct scale {
     float scale;
 };
 
-static struct packed floats(const struct contrast *c, const float *vector)
+static struct packed floats(const struct segment_contrast *c, const float *vector)
 {
     return (struct packed){ .at = vector, .dim = c->space->index.dim, .element = ELEMENT_F32 };
 }
 
-static float to_centre(const struct contrast *c, const float *vector)
+static float to_centre(const struct segment_contrast *c, const float *vector)
 {
     const enum distance d = c->space->index.distance;
     return scan_score(distance_is_cosine(d) ? DISTANCE_DOT : d, vector, floats(c, c->centre));
 }
 
-static struct scale scale_of(const struct contrast *c, const float *query)
+static struct scale scale_of(const struct segment_contrast *c, const float *query)
 {
     const float centre = to_centre(c, query);
     if (distance_is_cosine(c->space->index.distance)) {
@@ -59,7 +59,7 @@ static struct scale scale_of(const struct contrast *c, const float *query)
     return (struct scale){ .scale = sqrtf((centre * centre) + c->spread) };
 }
 
-float contrast_worst_usual(const struct contrast *c, const float *query, size_t rank,
+float contrast_worst_usual(const struct segment_contrast *c, const float *query, size_t rank,
                            float tolerance)
 {
     assert(rank >= 1 && rank <= CONTRAST_RANK);
@@ -74,7 +74,7 @@ float contrast_worst_usual(const struct contrast *c, const float *query, size_t 
 }
 
 /* `q` has the vector, and the row that is left out if there is one. */
-static enum shoal_err probe(const struct contrast *c, struct index_query q,
+static enum shoal_err probe(const struct segment_contrast *c, struct index_query q,
                             float scores[CONTRAST_RANK], struct errbuf *why)
 {
     struct index_hit hits[CONTRAST_RANK + 1];
@@ -92,7 +92,7 @@ static enum shoal_err probe(const struct contrast *c, struct index_query q,
     return SHOAL_OK;
 }
 
-enum shoal_err contrast_probe(const struct contrast *c, const float *query, float *score,
+enum shoal_err contrast_probe(const struct segment_contrast *c, const float *query, float *score,
                               struct errbuf *why)
 {
     float scores[CONTRAST_RANK];
@@ -103,7 +103,7 @@ enum shoal_err contrast_probe(const struct contrast *c, const float *query, floa
 
 /* --- measuring -------------------------------------------------------------------------------- */
 
-static void find_centre(struct contrast *c, const float *vectors)
+static void find_centre(struct segment_contrast *c, const float *vectors)
 {
     const size_t dim = c->space->index.dim;
     for (size_t i = 0; i < QUESTIONS * dim; i++) {
@@ -115,7 +115,7 @@ static void find_centre(struct contrast *c, const float *vectors)
     }
 }
 
-static enum shoal_err measure(struct contrast *c, struct errbuf *why)
+static enum shoal_err measure(struct segment_contrast *c, struct errbuf *why)
 {
     const size_t dim = c->space->index.dim;
     SCOPED(mem_free) float *vectors = mem_array(QUESTIONS * dim, sizeof(*vectors));
@@ -146,20 +146,22 @@ static enum shoal_err measure(struct contrast *c, struct errbuf *why)
     return SHOAL_OK;
 }
 
-enum shoal_err contrast_of(const struct segment *s, uint32_t space, const struct contrast **out,
-                           struct errbuf *why)
+enum shoal_err contrast_of(const struct segment *s, uint32_t space,
+                           const struct segment_contrast **out, struct errbuf *why)
 {
     uint32_t i = 0;
     const bool has_space = segment__find_space(s, space, &i);
     assert(has_space && s->m.spaces[i].kind == VECTOR_DENSE);
     (void)has_space;
-    struct contrast *known = atomic_load_explicit(&s->spaces[i].contrast, memory_order_acquire);
+    struct segment_contrast *known = atomic_load_explicit(&s->spaces[i].contrast,
+                                                          memory_order_acquire);
     *out = known;
     if (known != NULL) {
         return SHOAL_OK;
     }
     const struct index_config *index = &s->m.spaces[i].index;
-    SCOPED(mem_free) struct contrast *c = mem_calloc(1, sizeof(*c) + (index->dim * sizeof(float)));
+    SCOPED(mem_free)
+    struct segment_contrast *c = mem_calloc(1, sizeof(*c) + (index->dim * sizeof(float)));
     if (c == NULL) {
         return err_set(why, SHOAL_ENOMEM, "out of memory to measure an index");
     }

@@ -18,18 +18,19 @@
 /* Hits up to this rank can be judged. */
 #define CONTRAST_RANK 10U
 
-struct contrast;
+struct segment_contrast;
 
 /* Of a dense space with a measured curve. *out lives as long as the segment. The first call makes
  * some dozens of cheap searches. SHOAL_ENOMEM, SHOAL_ECORRUPT. */
 SHOAL_MUST_CHECK enum shoal_err contrast_of(const struct segment *s, uint32_t space,
-                                            const struct contrast **out, struct errbuf *why);
+                                            const struct segment_contrast **out,
+                                            struct errbuf *why);
 /* The worst score that the hit of a rank, from 1 on, has for a query that is like the rows. With a
  * tolerance of 0 one row in ten has a worse one, with -1 every second, and with 1 hardly any. */
-float contrast_worst_usual(const struct contrast *c, const float *query, size_t rank,
+float contrast_worst_usual(const struct segment_contrast *c, const float *query, size_t rank,
                            float tolerance);
 /* Finds the score at CONTRAST_RANK among all rows, by a cheap search. Errors as contrast_of. */
-SHOAL_MUST_CHECK enum shoal_err contrast_probe(const struct contrast *c, const float *query,
+SHOAL_MUST_CHECK enum shoal_err contrast_probe(const struct segment_contrast *c, const float *query,
                                                float *score, struct errbuf *why);
 
 #endif
