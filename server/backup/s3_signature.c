@@ -1,17 +1,20 @@
 #include "server/backup/s3_signature.h"
 
+#include "base/base64.h"
 #include "base/digest.h"
 #include "base/order.h"
 #include "base/scan.h"
 #include "base/scope.h"
 
+#include <gnutls/crypto.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
 
 #define ALGORITHM "AWS4-HMAC-SHA256"
-#define FIELDS_MAX 6
+#define FIELDS_MAX 7
+#define MD5_LEN 16
 #define DATE_LEN 8 /* of the day in "20130524T000000Z" */
 
 struct signer {
@@ -32,6 +35,22 @@ static void add_field(struct signer *s, const char *name, struct slice value)
     (void)buf_append_char(&s->text, '\0');
 }
 
+/* A bucket with Object Lock demands one of these fields. Every store knows the first, but GnuTLS
+ * refuses MD5 in FIPS mode. */
+static void add_checksum(struct signer *s, struct slice body)
+{
+    uint8_t sum[DIGEST_LEN];
+    char text[BASE64_LEN(DIGEST_LEN)];
+    const bool has_md5 = gnutls_hash_fast(GNUTLS_DIG_MD5, body.data, body.len, sum) >= 0;
+    const size_t len = has_md5 ? MD5_LEN : DIGEST_LEN;
+    if (!has_md5) {
+        digest_raw(body, sum);
+    }
+    base64_encode_to(slice_make(sum, len), text);
+    add_field(s, has_md5 ? "content-md5:" : "x-amz-checksum-sha256:",
+              slice_make(text, BASE64_LEN(len)));
+}
+
 static enum shoal_err list_fields(struct signer *s)
 {
     const struct s3_signed *r = s->request;
@@ -44,6 +63,9 @@ static enum shoal_err list_fields(struct signer *s)
     add_field(s, "x-amz-date:", slice_from_str(s->time));
     if (r->keys->token[0] != '\0') {
         add_field(s, "x-amz-security-token:", slice_from_str(r->keys->token));
+    }
+    if (r->body.data != NULL) {
+        add_checksum(s, r->body);
     }
     if (r->field != NULL) {
         add_field(s, "", slice_from_str(r->field));

@@ -12,6 +12,7 @@
 #include "base/mem.h"
 #include "base/scan.h"
 #include "base/scope.h"
+#include "base/utf8.h"
 #include "server/backup/backup_store.h"
 #include "server/backup/s3_signature.h"
 
@@ -34,6 +35,8 @@
 /* The caller's deadline shortens that silence to this. */
 #define LATE_SILENCE_MS 2000u
 #define OBJECT_NAME_MAX 256
+/* So much of the server's own message is shown. */
+#define MESSAGE_MAX 200u
 
 struct s3_store {
     struct backup_store base;
@@ -67,7 +70,7 @@ struct s3_request {
     uint64_t moved_ns; /* when that number last grew */
     long status;       /* 0: no answer came */
     uint64_t retry_after_s;
-    char said[512];                 /* the beginning of the answer's body */
+    char said[1024];                /* the beginning of the answer's body */
     char region[S3_REGION_MAX + 1]; /* where the server says that the bucket is; may be empty */
 };
 
@@ -150,9 +153,12 @@ static enum shoal_err translate(const struct s3_request *r, struct errbuf *why)
         advice = "; the key needs s3:GetObject, s3:PutObject and s3:DeleteObject below the "
                  "prefix, and should have s3:ListBucket";
     }
+    const struct slice message = s3_element(r->said, "<Message>");
     return err_set(why, is_transient(r) ? SHOAL_EUNAVAILABLE : SHOAL_EIO,
-                   "%s answered %ld %.*s to %s %.256s%s%s", subject_of(r), r->status, (int)code.len,
-                   code.data, r->method, r->name, advice, is_elsewhere ? r->region : "");
+                   "%s answered %ld %.*s to %s %.256s%s%.*s%s%s", subject_of(r), r->status,
+                   (int)code.len, code.data, r->method, r->name, message.len > 0 ? ": " : "",
+                   (int)utf8_cut(message, MESSAGE_MAX), message.data, advice,
+                   is_elsewhere ? r->region : "");
 }
 
 static enum shoal_err ask_with_keys(struct s3_store *s, struct s3_request *r, struct errbuf *why)
