@@ -5,14 +5,18 @@
 #include "base/rand.h"
 #include "server/catalog/catalog_split.h"
 #include "server/catalog/refusals.h"
+#include "server/directory/vitals.h"
+#include "server/gateway/gateway_fence.h"
 #include "server/gateway/gateway_sleep.h"
 #include "server/snapshot/archive.h"
 #include "server/snapshot/snapshots_private.h"
+#include "wire/handshake.h"
 
 #include <assert.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/stat.h>
 
 /* How often a file is begun because a collection changed under it. */
@@ -169,15 +173,28 @@ done:
     return rc;
 }
 
-/* Nodes that have the whole shard, and did not fail. Returns how many. */
+static bool is_last_resort(const struct taking *t, uint64_t node)
+{
+    const struct catalog_node *n = catalog_map_node(t->map, node);
+    return n == NULL || n->is_lost ||
+           directory_is_sick(t->s->config.directory, identity_number(n->identity));
+}
+
+/* Lists the nodes that have the whole shard and did not fail, and returns how many. Sick ones come
+ * last. The others keep their order, because only the same replica has the same stamps. */
 static size_t list_nodes(const struct taking *t, const struct catalog_shard *shard,
                          uint64_t out[CATALOG_REPLICAS_MAX])
 {
     size_t len = 0;
+    size_t healthy = 0;
     for (size_t i = 0; i < shard->replicas_len; i++) {
-        if (!shard->replicas[i].comes && !has_failed(t, shard->replicas[i].node)) {
-            out[len++] = shard->replicas[i].node;
+        const uint64_t node = shard->replicas[i].node;
+        if (shard->replicas[i].comes || has_failed(t, node)) {
+            continue;
         }
+        const size_t at = is_last_resort(t, node) ? len : healthy++;
+        memmove(&out[at + 1], &out[at], (len++ - at) * sizeof(*out));
+        out[at] = node;
     }
     return len;
 }
@@ -276,6 +293,10 @@ static enum shoal_err take_collection(struct taking *t, const struct catalog_col
     if (catalog_is_asleep(c)) { /* It fell asleep again just now. */
         t->is_outdated = true;
         return refuse_changed(why, c);
+    }
+    /* Half a copy would restore as if it were all. */
+    if (gateway_await_copy(t->s->config.gateway, slice_from_str(c->name), 0, why) != SHOAL_OK) {
+        return SHOAL_EUNAVAILABLE;
     }
     enum shoal_err rc = archive_put_collection(t->w, slice_from_str(c->name),
                                                slice_from_str(c->settings), &c->schema, why);
