@@ -24,9 +24,10 @@ def writes(node, name="c", timeout=2):
     return status == 200 and answer["result"]["status"] == "completed"
 
 
-def count(node):
+def count(node, name="c"):
     node.session.texts.clear()  # A session would make a stale replica wait.
-    status, answer = node.call("POST", "/collections/c/points/count?timeout=3", {"exact": True})
+    status, answer = node.call("POST", f"/collections/{name}/points/count?timeout=3",
+                               {"exact": True})
     coverage = answer.get("coverage", {})
     is_whole = status == 200 and coverage.get("shards_asked") == coverage.get("shards_answered")
     return answer["result"]["count"] if is_whole else None
@@ -88,15 +89,18 @@ def test_a_node_with_a_hung_disk_stands_back_and_returns(cluster):
 
 def test_a_sick_node_answers_when_no_other_can(cluster):
     a, b, c = cluster
-    until(lambda: c.times_logged("a replica serves") == SHARDS, cluster)
+    create(a, "pairs", shard_number=3, replication_factor=2)  # The last of three would refuse.
+    write(a, "pairs", range(100))
+    until(lambda: c.times_logged("a replica serves") == SHARDS + 2, cluster)
+    until(lambda: metric(c, "shoal_shard_points") > 100 and count(c, "pairs") == 100, cluster)
     c.machine.set_disk(HANGS_MS)
     until(lambda: c.times_logged(SICK), cluster)  # It has noticed without any write.
     reads = metric(c, "shoal_shard_reads_total")
     assert [count(c) for _ in range(10)] == [100] * 10
     assert metric(c, "shoal_shard_reads_total") == reads
     a.kill()
+    until(lambda: count(c, "pairs") == 100, [c])
     b.kill()
-    until(lambda: count(c) == 100, [c])
     until(lambda: "disk" not in str(c.call("GET", "/readyz")[1]), [c])
 
 
