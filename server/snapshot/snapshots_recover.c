@@ -168,6 +168,26 @@ static enum shoal_err read_create(struct recovering *r, struct catalog_create *o
     return SHOAL_OK;
 }
 
+/* Releases before 0.7.0 saved collections that `init_from` was still filling. Such a snapshot may
+ * be all that is left of the data, so it opens, but not in the place of a complete collection. */
+static enum shoal_err check_copied(const struct recovering *r, const struct catalog_collection *old,
+                                   struct errbuf *why)
+{
+    struct collection_settings saved;
+    struct collection_settings now;
+    SCOPED(arena_release) struct arena arena = arena_make(SETTINGS_ARENA_MAX);
+    TRY(settings_parse(slice_from_str(r->from->settings), &arena, &saved, why));
+    if (saved.copier == 0 || old == NULL) {
+        return SHOAL_OK;
+    }
+    TRY(settings_parse(slice_from_str(old->settings), &arena, &now, why));
+    return now.copier != 0 ? SHOAL_OK
+                           : err_set(why, SHOAL_ECONFLICT,
+                                     "the snapshot was taken before init_from had copied all "
+                                     "points, so it replaces no complete collection; restore a "
+                                     "later one, or delete this collection first");
+}
+
 /* A restore never lifts local_only, rules or marks from the collection that it replaces. */
 static enum shoal_err keep_protection(struct recovering *r, const struct catalog_collection *old,
                                       struct catalog_create *create, struct errbuf *why)
@@ -249,6 +269,7 @@ static enum shoal_err plan_collection(struct recovering *r, const struct catalog
                        r->from->name);
     }
     TRY_PREFIX(read_create(r, create, why), why, "the snapshot's collection");
+    TRY(r->wakes ? SHOAL_OK : check_copied(r, catalog_map_find(m, r->name), why));
     create->wakes = r->wakes;
     return r->wakes ? SHOAL_OK : check_present(r, m, create, why);
 }
@@ -262,6 +283,7 @@ static enum shoal_err plan_shard(struct recovering *r, const struct catalog_map 
         return refuse_no_collection(why, r->name);
     }
     TRY(snapshots__check_shard(r->from, c, r->shard, why));
+    TRY(check_copied(r, c, why));
     TRY(gateway_check_zones(r->s->config.gateway, &c->zones, why));
     TRY(directory_require(r->s->config.directory, CLUSTER_0_4, "restoring one shard", why));
     const struct catalog_shard *old = &c->shards[r->shard];

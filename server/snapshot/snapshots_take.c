@@ -5,8 +5,8 @@
 #include "base/rand.h"
 #include "server/catalog/catalog_split.h"
 #include "server/catalog/refusals.h"
+#include "server/catalog/settings.h"
 #include "server/directory/vitals.h"
-#include "server/gateway/gateway_fence.h"
 #include "server/gateway/gateway_sleep.h"
 #include "server/snapshot/archive.h"
 #include "server/snapshot/snapshots_private.h"
@@ -284,6 +284,19 @@ static enum shoal_err take_shard(struct taking *t, const struct catalog_collecti
     return rc == SHOAL_ECONFLICT ? err_set(why, SHOAL_EUNAVAILABLE, "%s", err_why(why, rc)) : rc;
 }
 
+/* Half a copy would restore as if it were all. A restored one keeps its mark, and is saved with it.
+ */
+static enum shoal_err check_filled(const struct catalog_collection *c, struct errbuf *why)
+{
+    struct collection_settings settings;
+    SCOPED(arena_release) struct arena arena = arena_make(SETTINGS_ARENA_MAX);
+    TRY(settings_parse(slice_from_str(c->settings), &arena, &settings, why));
+    return settings.copier == 0 || c->shards[0].restored
+               ? SHOAL_OK
+               : err_set(why, SHOAL_EUNAVAILABLE,
+                         "init_from is still filling `%s`; repeat when it has finished", c->name);
+}
+
 static enum shoal_err take_collection(struct taking *t, const struct catalog_collection *c,
                                       struct errbuf *why)
 {
@@ -294,10 +307,7 @@ static enum shoal_err take_collection(struct taking *t, const struct catalog_col
         t->is_outdated = true;
         return refuse_changed(why, c);
     }
-    /* Half a copy would restore as if it were all. */
-    if (gateway_await_copy(t->s->config.gateway, slice_from_str(c->name), 0, why) != SHOAL_OK) {
-        return SHOAL_EUNAVAILABLE;
-    }
+    TRY(check_filled(c, why));
     enum shoal_err rc = archive_put_collection(t->w, slice_from_str(c->name),
                                                slice_from_str(c->settings), &c->schema, why);
     if (rc == SHOAL_OK && t->only != SNAPSHOT_WHOLE) {

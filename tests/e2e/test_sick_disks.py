@@ -74,6 +74,8 @@ def test_a_node_with_a_hung_disk_stands_back_and_returns(cluster):
     for node in cluster * 10:
         assert count(node) == 110
     assert metric(a, "shoal_shard_reads_total") == reads
+    assert b.ok("POST", "/v1/snapshots")["state"] == "complete"
+    assert not b.times_logged("a node failed while a snapshot was taken")  # It has not asked a.
 
     until(lambda: a.times_logged(MARKED), cluster)
     create(b, "one", shard_number=3, replication_factor=1)
