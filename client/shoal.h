@@ -150,6 +150,12 @@ void shoal_text_free(char *text);
 /* Of one collection; NULL: of all. Only what earlier ones do not have is stored. *json tells its
  * name and what is in it, as the HTTP API does (shoal_text_free). */
 int shoal_snapshot_create(struct shoal *db, const char *collection, char **json, char *why);
+/* Of all collections that can be saved. The others fail shoal_snapshot_create, and are named in
+ * "missing" here. */
+int shoal_snapshot_create_partial(struct shoal *db, char **json, char *why);
+/* Reads all snapshots back, and repairs what it can. Damage is no failure: "sound" in *json is then
+ * false. */
+int shoal_snapshot_verify(struct shoal *db, char **json, char *why);
 /* Oldest first. */
 int shoal_snapshot_list(struct shoal *db, char **json, char *why);
 /* Puts one collection, or all of the snapshot (NULL), in the place of those of the same names. The

@@ -9,14 +9,26 @@
 /* They take as long as the data needs, which a call's usual time says nothing about. */
 #define SNAPSHOT_TIMEOUT_MS (UINT32_C(24) * 3600 * 1000)
 
-/* {"collection": NAME}, or {} for all. */
+/* `member` is the only one of the body, or KV_NONE. */
 static enum shoal_err call(struct shoal *db, const char *method, const char *path,
-                           const char *collection, char **json, struct errbuf *why)
+                           struct json_kv member, char **json, struct errbuf *why)
 {
     SCOPED(buf_release) struct buf body = buf_make(HANDLE_BODY_MAX);
-    TRY(JSON_BUILD(&body, KV_IF(collection != NULL, KV("collection", collection))));
+    TRY(JSON_BUILD(&body, member));
     return db->backend->ops->call(db->backend, method, path, buf_slice(&body),
                                   handle__terms(db, SNAPSHOT_TIMEOUT_MS), json, why);
+}
+
+static struct json_kv only(const char *collection)
+{
+    return KV_IF(collection != NULL, KV("collection", collection));
+}
+
+static int post(struct shoal *db, const char *path, struct json_kv member, char **json, char *why)
+{
+    struct errbuf err = { 0 };
+    *json = NULL;
+    return handle__finish(call(db, "POST", path, member, json, &err), &err, why);
 }
 
 /* Of one that is there. Names are of digits, letters and '-', and need no escapes. */
@@ -33,16 +45,24 @@ static int change(struct shoal *db, const char *method, const char *snapshot, co
         return handle__finish(err_set(&err, SHOAL_ENOTFOUND, "no snapshot has such a name"), &err,
                               why);
     }
-    const enum shoal_err rc = call(db, method, path, collection, &json, &err);
+    const enum shoal_err rc = call(db, method, path, only(collection), &json, &err);
     shoal_text_free(json);
     return handle__finish(rc, &err, why);
 }
 
 int shoal_snapshot_create(struct shoal *db, const char *collection, char **json, char *why)
 {
-    struct errbuf err = { 0 };
-    *json = NULL;
-    return handle__finish(call(db, "POST", "/v1/snapshots", collection, json, &err), &err, why);
+    return post(db, "/v1/snapshots", only(collection), json, why);
+}
+
+int shoal_snapshot_create_partial(struct shoal *db, char **json, char *why)
+{
+    return post(db, "/v1/snapshots", KV_BOOL("partial", true), json, why);
+}
+
+int shoal_snapshot_verify(struct shoal *db, char **json, char *why)
+{
+    return post(db, "/v1/snapshots/verify", KV_NONE, json, why);
 }
 
 int shoal_snapshot_list(struct shoal *db, char **json, char *why)

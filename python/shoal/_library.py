@@ -207,6 +207,8 @@ SIGNATURES: dict[str, tuple[Any, list[Any]]] = {
     "shoal_call": (c_int, [Handle, c_char_p, c_char_p, c_char_p, POINTER(c_void_p), Why]),
     "shoal_text_free": (None, [c_void_p]),
     "shoal_snapshot_create": (c_int, [Handle, c_char_p, POINTER(c_void_p), Why]),
+    "shoal_snapshot_create_partial": (c_int, [Handle, POINTER(c_void_p), Why]),
+    "shoal_snapshot_verify": (c_int, [Handle, POINTER(c_void_p), Why]),
     "shoal_snapshot_restore": (c_int, [Handle, c_char_p, c_char_p, Why]),
     "shoal_snapshot_delete": (c_int, [Handle, c_char_p, Why]),
     "shoal_upsert": (c_int, [Handle, c_char_p, POINTER(Points), Why]),

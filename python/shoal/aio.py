@@ -221,6 +221,7 @@ class AsyncDatabase(AsyncCollection):
     erase_tenant = _awaited(Database.erase_tenant)
     snapshot = _awaited(Database.snapshot)
     snapshots = _awaited(Database.snapshots)
+    verify_snapshots = _awaited(Database.verify_snapshots)
     restore = _awaited(Database.restore)
     drop_snapshot = _awaited(Database.drop_snapshot)
     rollout = _awaited(Database.rollout)

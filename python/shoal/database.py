@@ -546,12 +546,24 @@ class Database(Collection, Rollouts, TenantErasure):
         if self._connection.call("DELETE", f"/collections/{quote(name, safe='')}") is not True:
             raise NotFound(f"there is no collection {name}")
 
-    def snapshot(self, collection: str | None = None) -> Snapshot:
+    def snapshot(self, collection: str | None = None, *, partial: bool = False) -> Snapshot:
         """Keeps all collections, or one, as they are now. Only what earlier snapshots do not have
         is stored: by a server where its ``--backup-to`` says; of a directory in its folder
-        ``backups``, or where the variable ``SHOALD_BACKUP_TO`` says."""
-        made = self._connection.answer("shoal_snapshot_create", text(collection))
+        ``backups``, or where the variable ``SHOALD_BACKUP_TO`` says.
+
+        :param partial: a snapshot of all goes on without the collections that cannot be saved, and
+            names them in ``missing``. By default it fails.
+        """
+        if partial and collection is None:
+            made = self._connection.answer("shoal_snapshot_create_partial")
+        else:
+            made = self._connection.answer("shoal_snapshot_create", text(collection))
         return Snapshots.of([made])[0]
+
+    def verify_snapshots(self) -> dict[str, Any]:
+        """Reads all snapshots back, and repairs what it can. ``sound`` in the report is false if
+        ``damaged`` or ``faults`` lists anything."""
+        return dict(self._connection.answer("shoal_snapshot_verify"))
 
     def snapshots(self) -> Snapshots:
         """All that are kept."""

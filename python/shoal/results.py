@@ -507,9 +507,17 @@ class Snapshot:
     whole: bool = True
     #: A server made it by itself.
     scheduled: bool = False
+    #: ``complete``, ``partial``, ``damaged`` or ``unfinished``. Servers before 0.7.0 tell none.
+    state: str = ""
+    #: The collections that it could not save, each with ``name`` and ``reason``.
+    missing: Sequence[Mapping[str, Any]] = ()
+    #: The collections that cannot be restored from it.
+    damaged: Sequence[str] = ()
 
     def __str__(self) -> str:
-        return f"{self.name}  {', '.join(self.collections)}{'' if self.whole else '  (not whole)'}"
+        state = self.state if self.whole else "unfinished"
+        remark = "" if state in ("", "complete") else f"  ({state})"
+        return f"{self.name}  {', '.join(self.collections)}{remark}"
 
 
 class Snapshots(Table[Snapshot]):

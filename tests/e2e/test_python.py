@@ -137,6 +137,10 @@ def test_a_snapshot_brings_back_what_was(shoal, db):
     db.restore(made.name, "v")
     assert db["v"].count() == 2
     assert [s.name for s in db.snapshots()] == [made.name]
+    assert db.verify_snapshots()["sound"]
+    other = db.snapshot(partial=True)
+    assert (other.state, other.missing) == ("complete", [])
+    db.drop_snapshot(other.name)
     db.drop_snapshot(made.name)
     assert not db.snapshots()
     with pytest.raises(shoal.NotFound, match=made.name):
