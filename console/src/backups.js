@@ -1,5 +1,5 @@
 // Lists, makes, restores and deletes backups, and tells what is wrong with them.
-import { call, path, send } from "./api.js";
+import { ApiError, call, path, send } from "./api.js";
 import { h, icon } from "./dom.js";
 import { bytes, count, date } from "./format.js";
 import { problemNotice } from "./problems.js";
@@ -19,23 +19,56 @@ import {
   toast,
 } from "./widgets.js";
 
-async function create() {
-  /** @type {Backup & { other_stores: Backup[], sent_bytes: number, note?: string }} */
-  const made = await call("POST", "/v1/snapshots", { body: {} });
-  const missing = [made, ...made.other_stores].flatMap((backup) => backup.missing.map(({ name }) => name));
-  const notes = [missing.length > 0 && `It could not save ${missing.join(", ")}.`, made.note].filter(Boolean);
+/** @param {{ partial?: boolean }} body */
+async function backUp(body) {
+  /** @type {{ sent_bytes: number, note?: string }} */
+  const made = await call("POST", "/v1/snapshots", { body });
   toast(
-    notes.length > 0 ? "warn" : "good",
-    `The backup is done; ${bytes(made.sent_bytes)} were new. ${notes.join(" ")}`,
+    made.note ? "warn" : "good",
+    `The backup is done; ${bytes(made.sent_bytes)} were new. ${made.note ?? ""}`,
   );
   refresh();
 }
 
-/** @param {Pick<Backup, "name" | "collections">} backup */
-function restore({ name, collections }) {
+/** If a collection cannot be saved, this offers a backup of the others. */
+async function create() {
+  try {
+    await backUp({});
+  } catch (error) {
+    if (!(error instanceof ApiError) || ![403, 503].includes(error.status)) throw error;
+    const action = () => backUp({ partial: true });
+    dialog({ title: "The backup failed", verb: "Make a partial backup", action }, failure(error));
+  }
+}
+
+async function verify() {
+  /** @type {VerifyReport} */
+  const report = await call("POST", "/v1/snapshots/verify");
+  const done = `Read ${bytes(report.bytes)}, and sent ${count(report.repaired, "part")} again.`;
+  const verdict = report.sound ? "All is sound." : report.faults.join(". ") || "Some damage remains.";
+  toast(report.sound ? "good" : "warn", `${done} ${verdict}`);
+  refresh();
+}
+
+/**
+ * What can be restored of a backup or a snapshot.
+ * @typedef {{ name: string, collections: string[], offersAll: boolean }} Offer
+ */
+
+/** @param {Backup} backup */
+function offerOf({ name, state, collections, damaged }) {
+  return {
+    name,
+    collections: state === "unfinished" ? [] : collections.filter((one) => !damaged.includes(one)),
+    offersAll: state === "complete" || state === "partial",
+  };
+}
+
+/** @param {Offer} offer */
+function restore({ name, collections, offersAll }) {
   /** @type {[string, string][]} */
   const single = collections.map((collection) => [collection, `Only the collection ${collection}`]);
-  const what = select([...single, ["", "Everything in it"]], collections[0] ?? "");
+  const what = select(offersAll ? [...single, ["", "Everything in it"]] : single, collections[0] ?? "");
   async function action() {
     const body = { collection: what.value || undefined };
     // The report stands beside the result. It names what was left out, and keys that work again.
@@ -62,13 +95,14 @@ async function remove({ name }) {
 }
 
 /**
- * @param {Pick<Backup, "name" | "collections">} backup
+ * @param {Offer} backup
  * @param {boolean} mayChange
  */
 function actions(backup, mayChange) {
   return (
     mayChange && [
-      button("Restore", () => restore(backup), { "aria-label": `Restore ${backup.name}` }),
+      (backup.offersAll || backup.collections.length > 0) &&
+        button("Restore", () => restore(backup), { "aria-label": `Restore ${backup.name}` }),
       iconButton("trash", `Delete ${backup.name}`, () => remove(backup)),
     ]
   );
@@ -79,16 +113,20 @@ function actions(backup, mayChange) {
  * @param {boolean} mayChange
  */
 function sleepingCard(snapshots, mayChange) {
-  const rows = snapshots.map(({ name, collection, state, slept, points, own, bytes: size }) => [
+  const rows = snapshots.map(({ name, collection, state, damaged, slept, points, own, bytes: size }) => [
     [
       collection,
       badge(state === "stray" ? "warn" : "plain", state),
+      damaged && badge("bad", "damaged"),
       !own && badge("plain", "another cluster"),
     ],
     date(slept),
     count(points, "point"),
     bytes(size),
-    actions({ name, collections: [collection] }, mayChange && !(own && state === "asleep")),
+    actions(
+      { name, collections: damaged ? [] : [collection], offersAll: !damaged },
+      mayChange && !(own && state === "asleep"),
+    ),
   ]);
   return card("Sleeping collections", null, table(["Collection", "Since", "Holds", "#Size", ""], rows));
 }
@@ -114,8 +152,10 @@ function backupsCard(backups, mayChange) {
       [
         backup.name,
         backup.latest && badge("good", "latest"),
+        backup.state !== "complete" && badge(backup.state === "damaged" ? "bad" : "warn", backup.state),
         backup.scheduled && badge("plain", "scheduled"),
         backup.zone && badge("plain", backup.zone),
+        backup.damaged.length > 0 && h("small.line", {}, `Cannot restore ${backup.damaged.join(", ")}.`),
         ...backup.missing.map(({ name, reason, kept }) =>
           h(
             "small.line",
@@ -125,13 +165,14 @@ function backupsCard(backups, mayChange) {
         ),
       ],
       date(backup.created),
-      backup.whole
-        ? `${count(backup.collections.length, "collection")}, ${count(backup.tenants, "tenant")}`
-        : backup.collections.join(", "),
+      backup.state === "unfinished"
+        ? "nothing yet"
+        : `${count(backup.collections.length, "collection")}, ${count(backup.tenants, "tenant")}`,
       bytes(backup.bytes),
-      actions(backup, mayChange),
+      actions(offerOf(backup), mayChange),
     ]);
-  return card(count(backups.length, "backup"), add, table(["Backup", "Made", "Holds", "#Size", ""], rows));
+  const tools = mayChange && [button("Verify", verify), add];
+  return card(count(backups.length, "backup"), tools, table(["Backup", "Made", "Holds", "#Size", ""], rows));
 }
 
 /** @param {View} view */

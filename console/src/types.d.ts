@@ -389,8 +389,9 @@ interface Backup {
   name: string;
   created: string;
   scheduled: boolean;
-  whole: boolean;
+  state: "complete" | "partial" | "damaged" | "unfinished";
   latest: boolean;
+  damaged: string[];
   collections: string[];
   missing: { name: string; reason: string; kept: string | null }[];
   zone?: string;
@@ -398,10 +399,18 @@ interface Backup {
   bytes: number;
 }
 
+interface VerifyReport {
+  sound: boolean;
+  bytes: number;
+  repaired: number;
+  faults: string[];
+}
+
 interface SleepingSnapshot {
   name: string;
   collection: string;
   state: "asleep" | "woken" | "stray";
+  damaged: boolean;
   slept: string;
   points: number;
   bytes: number;
