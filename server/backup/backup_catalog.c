@@ -111,7 +111,8 @@ static enum shoal_err load(struct backup_store *store, const char *object, const
     char sum[DIGEST_HEX_LEN + 1];
     SCOPED(buf_release) struct buf text = buf_make(BACKUP_OBJECT_MAX);
     SCOPED(json_free) struct json_doc *doc = NULL;
-    TRY(store->ops->get(store, object, &text, why));
+    const enum shoal_err got = store->ops->get(store, object, &text, why);
+    TRY(got == SHOAL_ENOTFOUND ? got : backup_store_blame(store, object, got, why));
     digest_of(text.data, text.len, sum);
     if (sha256[0] != '\0' && strcmp(sum, sha256) != 0) {
         return SHOAL_ECORRUPT;

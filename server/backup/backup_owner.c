@@ -80,7 +80,7 @@ enum shoal_err backup_owner_find(const struct backups_config *config, struct bac
         return rc;
     }
     name_heir(out->cluster, heir);
-    rc = store->ops->look(store, heir, why);
+    rc = store->ops->look(store, heir, NULL, why);
     out->is_owner = out->is_heir = rc == SHOAL_OK;
     if (rc != SHOAL_ENOTFOUND) {
         return rc;
@@ -129,7 +129,7 @@ bool backup_owner_note_keys(const struct backup_owner *owner, struct backup_stor
         was_owner = was_owner || (!backup->is_detached && backup->cluster == owner->cluster);
     }
     (void)snprintf(name, sizeof(name), "restored/%016" PRIx64, owner->cluster);
-    return !was_owner && store->ops->look(store, name, NULL) == SHOAL_ENOTFOUND &&
+    return !was_owner && store->ops->look(store, name, NULL, NULL) == SHOAL_ENOTFOUND &&
            store->ops->put(store, name, SLICE_LIT("{}"), NULL) == SHOAL_OK;
 }
 
@@ -150,15 +150,23 @@ static unsigned rank(const struct backup *backup, uint64_t cluster, struct slice
     return backup->is_of_all ? 3 : 2;
 }
 
+static bool is_damaged(const struct backup *backup, struct slice collection)
+{
+    const struct backup_collection *c = backup_find(backup, collection);
+    return collection.len == 0 ? backup->is_damaged : c != NULL && c->is_damaged;
+}
+
 const struct backup *backup_owner_latest(const struct backup_index *index, uint64_t cluster,
                                          struct slice collection)
 {
     const struct backup *latest = NULL;
     unsigned best = 0;
     for (size_t i = index->len; i-- > 0;) {
-        const unsigned r = rank(&index->list[i], cluster, collection);
-        if (r > best) {
-            latest = &index->list[i];
+        const struct backup *backup = &index->list[i];
+        const unsigned r = rank(backup, cluster, collection);
+        if (r > best || (r > 0 && r == best && is_damaged(latest, collection) &&
+                         !is_damaged(backup, collection) && !backup_is_empty(backup))) {
+            latest = backup;
             best = r;
         }
     }
@@ -190,15 +198,30 @@ bool backup_owner_may_prune(const struct backup_owner *owner, const struct backu
     return backup->is_detached ? backup->cluster == owner->cluster : owner->is_owner;
 }
 
+/* Zones that keep a collection out of the store are no failure. */
+static bool has_everything(const struct backup *backup)
+{
+    for (size_t i = 0; i < backup->gaps_len; i++) {
+        if (!backup->gaps[i].is_denied) {
+            return false;
+        }
+    }
+    return backup->is_of_all && !backup->is_damaged && !backup_is_empty(backup);
+}
+
 void backup_owner_expire(const struct backup_owner *owner, struct backup_index *index,
                          uint32_t keep)
 {
     size_t newer = 0;
     size_t newer_filled = 0;
+    bool has_newer_complete = false;
     for (size_t i = index->len; i-- > 0 && keep > 0;) {
         struct backup *backup = &index->list[i];
         const bool is_empty = backup_is_empty(backup);
-        if (backup->is_scheduled && backup_owner_may_prune(owner, backup) &&
+        const bool is_last_complete = !has_newer_complete && is_current(owner, backup) &&
+                                      has_everything(backup);
+        has_newer_complete = has_newer_complete || is_last_complete;
+        if (backup->is_scheduled && backup_owner_may_prune(owner, backup) && !is_last_complete &&
             (is_empty ? newer : newer_filled) >= keep) {
             backup->is_whole = false;
         } else if (backup->is_scheduled && is_current(owner, backup)) {

@@ -45,7 +45,8 @@ SHOAL_MUST_CHECK enum shoal_err backup_owner_tidy(struct backup_owner *owner,
 bool backup_owner_note_keys(const struct backup_owner *owner, struct backup_store *store,
                             const struct backup_index *index);
 
-/* Returns the backup that "latest" stands for, or NULL. `collection` is empty for all. */
+/* Returns the backup that "latest" stands for, or NULL. `collection` is empty for all. It is
+ * damaged only if all of its kind are: a restore then brings what is sound, and fails. */
 const struct backup *backup_owner_latest(const struct backup_index *index, uint64_t cluster,
                                          struct slice collection);
 /* Returns this cluster's last whole backup of everything, or of its schedule, or NULL. */
@@ -54,7 +55,8 @@ struct backup *backup_owner_last(const struct backup_owner *owner, const struct 
 /* Tells whether this cluster may prune the backup, or remove it when it was given up. */
 bool backup_owner_may_prune(const struct backup_owner *owner, const struct backup *backup);
 /* Marks as not whole the scheduled backups that are older than the last `keep`; 0 keeps all. An
- * empty backup takes the place of none that has something in it. */
+ * empty backup takes the place of none that has something in it, and the last backup that is
+ * neither partial nor damaged stays. */
 void backup_owner_expire(const struct backup_owner *owner, struct backup_index *index,
                          uint32_t keep);
 

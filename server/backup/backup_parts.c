@@ -5,6 +5,7 @@
 #include "base/disk.h"
 #include "base/hash.h"
 #include "base/json/json_codec.h"
+#include "base/json/json_members.h"
 #include "base/mem.h"
 #include "base/order.h"
 #include "base/pool_each.h"
@@ -34,6 +35,11 @@
 void backup_part_name(const char *sha256, char out[BACKUP_PART_NAME_MAX])
 {
     (void)snprintf(out, BACKUP_PART_NAME_MAX, "parts/%.2s/%s", sha256, sha256);
+}
+
+int backup_part_order(const void *a, const void *b)
+{
+    return strcmp(((const struct backup_part *)a)->sha256, ((const struct backup_part *)b)->sha256);
 }
 
 void backup_parts_release(struct backup_parts *parts)
@@ -171,7 +177,7 @@ struct part_loop {
 static bool run_part(void *arg, size_t i, unsigned worker)
 {
     struct part_loop *l = arg;
-    const struct backup_part *part = &l->parts->list[i];
+    struct backup_part *part = &l->parts->list[i];
     const uint64_t lock = part->bytes > SMALL_PART_BYTES ? 0 : hash64(part->sha256, DIGEST_HEX_LEN);
     struct errbuf why = { 0 };
     (void)worker;
@@ -209,11 +215,6 @@ enum shoal_err backup_parts_each(const struct backup_parts *parts, const atomic_
 
 /* --- sending and fetching --------------------------------------------------------------------- */
 
-static enum shoal_err refuse_lost(const char *name, struct errbuf *why)
-{
-    return err_set(why, SHOAL_ECORRUPT, "the store of the backups has lost %s", name);
-}
-
 /* Fills the empty buffer with the part, and checks it. */
 static enum shoal_err get_part(const struct backup_part *part, struct backup_store *store,
                                struct buf *bytes, struct errbuf *why)
@@ -221,10 +222,7 @@ static enum shoal_err get_part(const struct backup_part *part, struct backup_sto
     char name[BACKUP_PART_NAME_MAX];
     char sum[DIGEST_HEX_LEN + 1];
     backup_part_name(part->sha256, name);
-    const enum shoal_err rc = store->ops->get(store, name, bytes, why);
-    if (rc != SHOAL_OK) {
-        return rc == SHOAL_ENOTFOUND ? refuse_lost(name, why) : rc;
-    }
+    TRY(backup_store_blame(store, name, store->ops->get(store, name, bytes, why), why));
     digest_of(bytes->data, bytes->len, sum);
     return strcmp(sum, part->sha256) == 0
                ? SHOAL_OK
@@ -232,14 +230,58 @@ static enum shoal_err get_part(const struct backup_part *part, struct backup_sto
                          name);
 }
 
-/* Parts come from a store or else from a file, and go to a store, to a file or nowhere. */
+/* Parts come from a store or else from a file, and go to a store or to a file. */
 struct part_transfer {
     struct backup_store *from;
+    struct backup_store *spare;
     struct archive *archive;
     struct backup_store *to;
-    int fd; /* -1: none */
+    int fd;
     _Atomic uint64_t sent;
+    backup_part_fn *step; /* of a survey */
+    atomic_bool has_damage;
+    struct errbuf damage; /* the first one's, who sets has_damage */
 };
+
+static enum shoal_err survey_part(void *arg, struct backup_part *part, struct errbuf *why)
+{
+    struct part_transfer *t = arg;
+    const enum shoal_err rc = t->step(t, part, why);
+    if (rc != SHOAL_ECORRUPT) {
+        return rc;
+    }
+    part->health = PART_BAD;
+    if (!atomic_exchange(&t->has_damage, true)) {
+        (void)err_set(&t->damage, rc, "%s", err_why(why, rc));
+    }
+    return SHOAL_OK;
+}
+
+/* Takes the step with every part, and goes on past the bad ones. */
+static enum shoal_err survey(const struct backup_parts *parts, const atomic_bool *cancel,
+                             backup_part_fn *step, struct part_transfer *t, struct errbuf *why)
+{
+    t->step = step;
+    TRY(backup_parts_each(parts, cancel, survey_part, t, why));
+    return t->damage.code == SHOAL_OK ? SHOAL_OK : err_pass(why, &t->damage);
+}
+
+static enum shoal_err look_for_part(void *arg, struct backup_part *part, struct errbuf *why)
+{
+    struct backup_store *store = ((struct part_transfer *)arg)->to;
+    char name[BACKUP_PART_NAME_MAX];
+    backup_part_name(part->sha256, name);
+    if (part->health == PART_BAD) {
+        return backup_store_refuse_damaged(name, why);
+    }
+    const enum shoal_err rc = backup_store_expect(store, name, part->bytes, why);
+    return rc == SHOAL_ENOTFOUND ? backup_store_blame(store, name, rc, why) : rc;
+}
+
+static enum shoal_err look_for_reused(void *arg, struct backup_part *part, struct errbuf *why)
+{
+    return part->is_reused ? look_for_part(arg, part, why) : SHOAL_OK;
+}
 
 static enum shoal_err read_part(const struct part_transfer *t, const struct backup_part *part,
                                 struct buf *bytes, struct errbuf *why)
@@ -253,52 +295,63 @@ static enum shoal_err read_part(const struct part_transfer *t, const struct back
                           : archive_read(t->archive, part->offset, bytes->data, bytes->len, why);
 }
 
-static enum shoal_err transfer_part(void *arg, const struct backup_part *part, struct errbuf *why)
+static enum shoal_err send_part(void *arg, struct backup_part *part, struct errbuf *why)
 {
     struct part_transfer *t = arg;
     char name[BACKUP_PART_NAME_MAX];
     SCOPED(buf_release) struct buf bytes = buf_make(BACKUP_OBJECT_MAX);
     backup_part_name(part->sha256, name);
-    const enum shoal_err rc = part->is_reused ? SHOAL_OK
-                              : t->to == NULL ? SHOAL_ENOTFOUND
-                                              : t->to->ops->look(t->to, name, why);
-    if (rc != SHOAL_ENOTFOUND) {
-        return rc;
+    if (part->is_reused) {
+        return SHOAL_OK;
     }
-    err_clear(why);
-    TRY(read_part(t, part, &bytes, why));
-    if (t->to != NULL) {
-        atomic_fetch_add(&t->sent, part->bytes);
-        return t->to->ops->put(t->to, name, buf_slice(&bytes), why);
-    }
-    for (size_t at = 0; t->fd >= 0 && at < bytes.len;) {
-        const ssize_t n = pwrite(t->fd, bytes.data + at, bytes.len - at,
-                                 (off_t)(part->offset + at));
-        if (n <= 0) {
-            return err_errno(why, n == 0 ? ENOSPC : errno, "writing a snapshot");
+    if (part->health != PART_BAD) {
+        const enum shoal_err rc = backup_store_expect(t->to, name, part->bytes, why);
+        if (rc != SHOAL_ENOTFOUND && rc != SHOAL_ECORRUPT) {
+            return rc;
         }
-        at += (size_t)n;
+        part->health = rc == SHOAL_ECORRUPT ? PART_BAD : part->health;
+        err_clear(why);
+    }
+    TRY(read_part(t, part, &bytes, why));
+    atomic_fetch_add(&t->sent, part->bytes);
+    TRY(t->to->ops->put(t->to, name, buf_slice(&bytes), why));
+    part->health = part->health == PART_BAD ? PART_REPLACED : part->health;
+    return SHOAL_OK;
+}
+
+static enum shoal_err check_part(void *arg, struct backup_part *part, struct errbuf *why)
+{
+    SCOPED(buf_release) struct buf bytes = buf_make(BACKUP_OBJECT_MAX);
+    if (part->health != PART_SOUND) {
+        TRY(get_part(part, ((struct part_transfer *)arg)->from, &bytes, why));
+        part->health = PART_SOUND;
     }
     return SHOAL_OK;
 }
 
-static enum shoal_err find_reused(void *arg, const struct backup_part *part, struct errbuf *why)
+static enum shoal_err fetch_part(void *arg, struct backup_part *part, struct errbuf *why)
 {
-    struct backup_store *store = arg;
-    char name[BACKUP_PART_NAME_MAX];
-    backup_part_name(part->sha256, name);
-    const enum shoal_err rc = part->is_reused ? store->ops->look(store, name, why) : SHOAL_OK;
-    return rc == SHOAL_ENOTFOUND ? refuse_lost(name, why) : rc;
+    const struct part_transfer *t = arg;
+    SCOPED(buf_release) struct buf bytes = buf_make(BACKUP_OBJECT_MAX);
+    const enum shoal_err rc = get_part(part, t->from, &bytes, why);
+    TRY(rc == SHOAL_ECORRUPT ? SHOAL_OK : rc);
+    part->health = rc == SHOAL_OK ? PART_SOUND : PART_BAD;
+    if (rc == SHOAL_ECORRUPT) {
+        buf_reset(&bytes);
+        TRY(t->spare != NULL && get_part(part, t->spare, &bytes, NULL) == SHOAL_OK ? SHOAL_OK : rc);
+    }
+    const int error = disk_write_all(t->fd, buf_slice(&bytes), part->offset);
+    return error == 0 ? SHOAL_OK : err_errno(why, error, "writing a snapshot");
 }
 
 enum shoal_err backup_parts_send(const struct backup_parts *parts, const char *path,
                                  struct backup_store *store, const atomic_bool *cancel,
                                  uint64_t *sent, struct errbuf *why)
 {
-    struct part_transfer t = { .to = store, .fd = -1 };
-    TRY(parts->reuses ? backup_parts_each(parts, cancel, find_reused, store, why) : SHOAL_OK);
+    struct part_transfer t = { .to = store };
+    TRY(parts->reuses ? survey(parts, cancel, look_for_reused, &t, why) : SHOAL_OK);
     enum shoal_err rc = archive_open(path, &t.archive, why);
-    rc = rc != SHOAL_OK ? rc : backup_parts_each(parts, cancel, transfer_part, &t, why);
+    rc = rc != SHOAL_OK ? rc : backup_parts_each(parts, cancel, send_part, &t, why);
     archive_close(t.archive);
     *sent += t.sent;
     return rc;
@@ -308,34 +361,41 @@ enum shoal_err backup_parts_copy(const struct backup_parts *parts, struct backup
                                  struct backup_store *to, const atomic_bool *cancel, uint64_t *sent,
                                  struct errbuf *why)
 {
-    struct part_transfer t = { .from = from, .to = to, .fd = -1 };
-    const enum shoal_err rc = backup_parts_each(parts, cancel, transfer_part, &t, why);
+    struct part_transfer t = { .from = from, .to = to };
+    const enum shoal_err rc = survey(parts, cancel, send_part, &t, why);
     *sent += t.sent;
     return rc;
+}
+
+enum shoal_err backup_parts_look(const struct backup_parts *parts, struct backup_store *store,
+                                 const atomic_bool *cancel, struct errbuf *why)
+{
+    return survey(parts, cancel, look_for_part, &(struct part_transfer){ .to = store }, why);
 }
 
 enum shoal_err backup_parts_check(const struct backup_parts *parts, struct backup_store *store,
                                   const atomic_bool *cancel, struct errbuf *why)
 {
-    struct part_transfer t = { .from = store, .fd = -1 };
-    return backup_parts_each(parts, cancel, transfer_part, &t, why);
+    return survey(parts, cancel, check_part, &(struct part_transfer){ .from = store }, why);
 }
 
 enum shoal_err backup_parts_fetch(const struct backup_parts *parts, struct backup_store *store,
-                                  const char *path, const atomic_bool *cancel, struct errbuf *why)
+                                  struct backup_store *spare, const char *path,
+                                  const atomic_bool *cancel, struct errbuf *why)
 {
-    struct part_transfer t = {
-        .from = store, .fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, DISK_FILE_MODE)
-    };
+    struct part_transfer t = { .from = store,
+                               .spare = spare,
+                               .fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC,
+                                          DISK_FILE_MODE) };
     if (t.fd < 0) {
         return err_errno(why, errno, "%s", path);
     }
-    const enum shoal_err rc = backup_parts_each(parts, cancel, transfer_part, &t, why);
+    const enum shoal_err rc = backup_parts_each(parts, cancel, fetch_part, &t, why);
     /* Whoever reads the file checks the sum of it all. */
     return close(t.fd) != 0 && rc == SHOAL_OK ? err_errno(why, errno, "writing a snapshot") : rc;
 }
 
-static enum shoal_err remove_part(void *arg, const struct backup_part *part, struct errbuf *why)
+static enum shoal_err remove_part(void *arg, struct backup_part *part, struct errbuf *why)
 {
     struct backup_store *store = arg;
     char name[BACKUP_PART_NAME_MAX];
@@ -376,6 +436,12 @@ static uint64_t members_sum(const struct backup_parts *p)
     return sum;
 }
 
+/* Damage here would fail a restore, although every part is sound. */
+static uint64_t head_sum(const struct backup_parts *p)
+{
+    return hash64_seeded(p->sha256, DIGEST_HEX_LEN, p->reuses);
+}
+
 enum shoal_err backup_parts_save(const struct backup_parts *parts, struct backup_store *store,
                                  const char *name, struct errbuf *why)
 {
@@ -386,7 +452,7 @@ enum shoal_err backup_parts_save(const struct backup_parts *parts, struct backup
                  KV_LIST("parts", parts->list, parts->len, part_type),
                  KV_IF(parts->reuses, KV("reuses", parts->reuses)),
                  KV_LIST("members", parts->members, parts->members_len, member_type),
-                 KV("members_xxh3", members_sum(parts))),
+                 KV("members_xxh3", members_sum(parts)), KV("head_xxh3", head_sum(parts))),
         why);
 }
 
@@ -447,6 +513,7 @@ static bool read_parts(struct json_value root, struct backup_parts *out)
         offset += out->list[out->len++].bytes;
     }
     out->reuses = json_get(root, "reuses", &v);
+    out->is_doubtful = json_u64_or(root, "head_xxh3", head_sum(out)) != head_sum(out);
     read_members(root, out);
     return out->list != NULL && offset == out->bytes;
 }
@@ -459,7 +526,7 @@ enum shoal_err backup_parts_load(struct backup_store *store, const char *name,
     const enum shoal_err rc = store_json_get(store, name, &doc, why);
     if (rc == SHOAL_EPARSE || (rc == SHOAL_OK && !read_parts(json_root(doc), out))) {
         backup_parts_release(out);
-        return err_set(why, SHOAL_ECORRUPT, "%s in the store of the backups is damaged", name);
+        return backup_store_refuse_damaged(name, why);
     }
     return rc;
 }

@@ -1,5 +1,6 @@
 /* The parts of one snapshot in a store: cut from a file and sent, or fetched and put together.
- * Private to backups.c. */
+ * Calls that meet a store note in each part what they find (backup_checks.h). Private to
+ * server/backup/. */
 #ifndef SHOAL_SERVER_BACKUP_PARTS_H
 #define SHOAL_SERVER_BACKUP_PARTS_H
 
@@ -9,11 +10,19 @@
 
 #include <stdatomic.h>
 
+enum part_health {
+    PART_UNCHECKED,
+    PART_SOUND,   /* It was read back. */
+    PART_BAD,     /* The store has lost it, has other bytes, or cannot read it. */
+    PART_REPLACED /* It was bad, and was sent again. */
+};
+
 struct backup_part {
     char sha256[DIGEST_HEX_LEN + 1];
     uint64_t offset; /* in the file */
     uint64_t bytes;
     bool is_reused; /* The file has a hole there. */
+    enum part_health health;
 };
 
 struct backup_parts {
@@ -26,6 +35,7 @@ struct backup_parts {
     /* Some parts were not read, so `sha256` is not the file's. Each part has its own sum, and the
      * file's manifest has those of the members. */
     bool reuses;
+    bool is_doubtful; /* The list's own checksum does not fit `sha256` and `reuses`. */
 };
 
 /* Reads the snapshot's file, which has `sha256`. If it was taken with `reuse`, whose kept members
@@ -36,26 +46,35 @@ SHOAL_MUST_CHECK enum shoal_err backup_parts_cut(const char *path, const char *s
                                                  struct backup_parts *out, struct errbuf *why);
 /* Calls `each` with every part until one call fails, from up to BACKUP_CALLS_MAX threads. Equal
  * parts never run at once. SHOAL_ECANCELED: `cancel`, which may be NULL, became true. */
-typedef enum shoal_err backup_part_fn(void *arg, const struct backup_part *part,
-                                      struct errbuf *why);
+typedef enum shoal_err backup_part_fn(void *arg, struct backup_part *part, struct errbuf *why);
 SHOAL_MUST_CHECK enum shoal_err backup_parts_each(const struct backup_parts *parts,
                                                   const atomic_bool *cancel, backup_part_fn *each,
                                                   void *arg, struct errbuf *why);
-/* Sends those that the store has not; *sent grows by their bytes. SHOAL_ECANCELED: `cancel`.
- * SHOAL_ECORRUPT: it has lost one that is reused, and nothing was sent. */
+/* Sends those that are PART_BAD, and those that the store lacks, has with another size, or has
+ * archived; *sent grows by their bytes. SHOAL_ECANCELED: `cancel`. SHOAL_ECORRUPT: one of these is
+ * reused, and nothing was sent. */
 SHOAL_MUST_CHECK enum shoal_err backup_parts_send(const struct backup_parts *parts,
                                                   const char *path, struct backup_store *store,
                                                   const atomic_bool *cancel, uint64_t *sent,
                                                   struct errbuf *why);
-/* Makes the file anew, and checks all bytes. SHOAL_ECORRUPT. */
+/* Makes the file anew, and checks all bytes. A bad part is taken from `spare` if that is not NULL
+ * and has it. SHOAL_ECORRUPT. */
 SHOAL_MUST_CHECK enum shoal_err backup_parts_fetch(const struct backup_parts *parts,
-                                                   struct backup_store *store, const char *path,
+                                                   struct backup_store *store,
+                                                   struct backup_store *spare, const char *path,
                                                    const atomic_bool *cancel, struct errbuf *why);
-/* Reads all parts back, and checks them. SHOAL_ECORRUPT. */
+
+/* The next three go on past a bad part, and then return SHOAL_ECORRUPT. */
+
+/* Compares the size and the storage class of each, and reads none. */
+SHOAL_MUST_CHECK enum shoal_err backup_parts_look(const struct backup_parts *parts,
+                                                  struct backup_store *store,
+                                                  const atomic_bool *cancel, struct errbuf *why);
+/* Reads those back that are not PART_SOUND. */
 SHOAL_MUST_CHECK enum shoal_err backup_parts_check(const struct backup_parts *parts,
                                                    struct backup_store *store,
                                                    const atomic_bool *cancel, struct errbuf *why);
-/* Works as backup_parts_send, from another store. SHOAL_ECORRUPT. */
+/* Works as backup_parts_send, from another store. */
 SHOAL_MUST_CHECK enum shoal_err backup_parts_copy(const struct backup_parts *parts,
                                                   struct backup_store *from,
                                                   struct backup_store *to,
@@ -75,5 +94,7 @@ SHOAL_MUST_CHECK enum shoal_err backup_parts_load(struct backup_store *store, co
 
 #define BACKUP_PART_NAME_MAX (DIGEST_HEX_LEN + 12)
 void backup_part_name(const char *sha256, char out[BACKUP_PART_NAME_MAX]);
+/* Orders parts by their sums. */
+int backup_part_order(const void *a, const void *b);
 
 #endif

@@ -1,16 +1,13 @@
 /* Removing a backup with the parts that no other one has. */
+#include "base/log.h"
 #include "server/backup/backup_index.h"
 #include "server/backup/backup_parts.h"
 
 #include <stdlib.h>
 #include <string.h>
 
-static int by_sum(const void *a, const void *b)
-{
-    return strcmp(((const struct backup_part *)a)->sha256, ((const struct backup_part *)b)->sha256);
-}
-
-/* Appends the parts of the backup's n-th collection. One that was given up may lack their list. */
+/* Appends the parts of the backup's n-th collection. One that was given up may lack their list. A
+ * list that is lost or damaged protects no parts, since nothing can be restored by it. */
 static enum shoal_err add_parts(struct backup_store *store, const struct backup *backup, size_t n,
                                 struct buf *list, struct errbuf *why)
 {
@@ -18,7 +15,10 @@ static enum shoal_err add_parts(struct backup_store *store, const struct backup 
     SCOPED(backup_parts_release) struct backup_parts parts = { .list = NULL };
     backup_object(backup, n, object);
     const enum shoal_err rc = backup_parts_load(store, object, &parts, why);
-    if (rc == SHOAL_ENOTFOUND) {
+    if (rc == SHOAL_ECORRUPT) {
+        log_warn("parts that only a damaged list names stay in the store", LOG_ERR(rc, why));
+    }
+    if (rc == SHOAL_ENOTFOUND || rc == SHOAL_ECORRUPT) {
         err_clear(why);
         return SHOAL_OK;
     }
@@ -36,7 +36,7 @@ static enum shoal_err load_parts(struct backup_store *store, const struct backup
     out->list = (void *)buf_detach(&list, &out->len);
     out->len /= sizeof(*out->list);
     if (out->len > 0) {
-        qsort(out->list, out->len, sizeof(*out->list), by_sum);
+        qsort(out->list, out->len, sizeof(*out->list), backup_part_order);
     }
     return SHOAL_OK;
 }
@@ -53,8 +53,8 @@ static enum shoal_err remove_parts(struct backup_store *store, const struct back
         const size_t had = own.len;
         own.len = 0;
         for (size_t j = 0; j < had; j++) {
-            if (kept.len == 0 ||
-                bsearch(&own.list[j], kept.list, kept.len, sizeof(*kept.list), by_sum) == NULL) {
+            if (kept.len == 0 || bsearch(&own.list[j], kept.list, kept.len, sizeof(*kept.list),
+                                         backup_part_order) == NULL) {
                 own.list[own.len++] = own.list[j];
             }
         }

@@ -24,6 +24,12 @@
 
 struct backup_store;
 
+#define STORED_BYTES_UNKNOWN UINT64_MAX
+struct stored_object {
+    uint64_t bytes;
+    bool is_archived; /* It is in a storage class that cannot be read at once. */
+};
+
 struct backup_store_ops {
     /* Replaces what has the name. */
     enum shoal_err (*put)(struct backup_store *s, const char *name, struct slice bytes,
@@ -31,8 +37,9 @@ struct backup_store_ops {
     /* Appends the object. SHOAL_ENOTFOUND. */
     enum shoal_err (*get)(struct backup_store *s, const char *name, struct buf *out,
                           struct errbuf *why);
-    /* SHOAL_OK: it is there. SHOAL_ENOTFOUND. */
-    enum shoal_err (*look)(struct backup_store *s, const char *name, struct errbuf *why);
+    /* SHOAL_OK: it is there. `out` may be NULL. SHOAL_ENOTFOUND. */
+    enum shoal_err (*look)(struct backup_store *s, const char *name, struct stored_object *out,
+                           struct errbuf *why);
     /* Gives a new object the bytes of another without sending them. Unless `may_share`, the two
      * must not lie in the same place of a disk. Some stores cannot do it, and fail. */
     enum shoal_err (*copy)(struct backup_store *s, const char *from, const char *to, bool may_share,
@@ -54,6 +61,10 @@ struct backup_store_config {
     const atomic_bool *cancel; /* once it is true, calls that wait end with SHOAL_ECANCELED */
     /* After this time a call is not repeated, and one that falls silent is given up. */
     const _Atomic uint64_t *deadline_ns;
+    /* Learns after each successful call when a lifecycle rule will delete the object: in the
+     * store's words, or empty for never. It may be NULL. */
+    void (*note_expiry)(void *arg, const char *name, const char *expiry);
+    void *arg;
 };
 
 /* Opens /DIR, file:///DIR, or s3://BUCKET/PREFIX (s3_config.h). SHOAL_EINVAL. */
@@ -70,5 +81,16 @@ SHOAL_MUST_CHECK enum shoal_err backup_store_s3(const char *place,
  * query, of up to S3_TARGET_MAX bytes. */
 SHOAL_MUST_CHECK enum shoal_err backup_store_s3_read(struct backup_store *s, const char *target,
                                                      struct buf *out, struct errbuf *why);
+
+/* Takes the result of reading an object that must be there, and turns it into SHOAL_ECORRUPT if the
+ * fault is the object's: it is lost or too large, or the store shows it and cannot read it. */
+SHOAL_MUST_CHECK enum shoal_err backup_store_blame(struct backup_store *s, const char *name,
+                                                   enum shoal_err rc, struct errbuf *why);
+/* Looks for an object without reading it. SHOAL_ENOTFOUND; SHOAL_ECORRUPT: it has another size, or
+ * is archived. */
+SHOAL_MUST_CHECK enum shoal_err backup_store_expect(struct backup_store *s, const char *name,
+                                                    uint64_t bytes, struct errbuf *why);
+/* Returns SHOAL_ECORRUPT. */
+enum shoal_err backup_store_refuse_damaged(const char *name, struct errbuf *why);
 
 #endif

@@ -3,9 +3,11 @@
 #include "base/hash.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/order.h"
 
 #include <assert.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 /* A channel stalls when it has calls, and none has ended for this long. */
@@ -71,10 +73,11 @@ static enum shoal_err pass_get(struct backup_store *base, const char *name, stru
     return end_call(base, inner->ops->get(inner, name, out, why));
 }
 
-static enum shoal_err pass_look(struct backup_store *base, const char *name, struct errbuf *why)
+static enum shoal_err pass_look(struct backup_store *base, const char *name,
+                                struct stored_object *out, struct errbuf *why)
 {
     struct backup_store *inner = begin_call(base);
-    return end_call(base, inner->ops->look(inner, name, why));
+    return end_call(base, inner->ops->look(inner, name, out, why));
 }
 
 static enum shoal_err pass_copy(struct backup_store *base, const char *from, const char *to,
@@ -287,47 +290,124 @@ void backup_target_set_trouble(struct backup_target *t, enum store_trouble kind,
 
 static bool is_lost(const struct backup_target *t, uint64_t object)
 {
-    size_t i = 0;
-    while (i < t->lost_len && t->lost[i] != object) {
-        i++;
+    for (size_t i = 0; i < t->suspects_len; i++) {
+        if (t->suspects[i] == object) {
+            return true;
+        }
     }
-    return i < t->lost_len;
+    return t->lost_len > 0 &&
+           bsearch(&object, t->lost, t->lost_len, sizeof(object), order_u64) != NULL;
 }
 
-bool backup_target_note_lost(struct backup_target *t, uint64_t object)
+bool backup_target_suspect(struct backup_target *t, uint64_t object)
 {
-    mutex_lock(&t->mutex);
-    if (!is_lost(t, object) && t->lost_len < BACKUP_LOST_MAX) {
-        t->lost[t->lost_len++] = object;
+    SCOPED_LOCK(&t->mutex);
+    if (!is_lost(t, object) && t->suspects_len < BACKUP_SUSPECTS_MAX) {
+        t->suspects[t->suspects_len++] = object;
+        job_wake(t->scrub);
     }
-    const bool is_noted = is_lost(t, object);
-    mutex_unlock(&t->mutex);
-    return is_noted;
+    return is_lost(t, object);
+}
+
+size_t backup_target_suspects(struct backup_target *t, uint64_t out[BACKUP_SUSPECTS_MAX])
+{
+    SCOPED_LOCK(&t->mutex);
+    memcpy(out, t->suspects, sizeof(t->suspects));
+    return t->suspects_len;
+}
+
+void backup_target_clear_suspects(struct backup_target *t, size_t len)
+{
+    SCOPED_LOCK(&t->mutex);
+    assert(len <= t->suspects_len);
+    t->suspects_len -= len;
+    memmove(t->suspects, t->suspects + len, t->suspects_len * sizeof(*t->suspects));
+}
+
+enum shoal_err backup_target_set_lost(struct backup_target *t, const struct backup_loss *losses,
+                                      size_t len)
+{
+    uint64_t *lost = mem_array(len + 1, sizeof(*lost));
+    TRY_ALLOC(lost);
+    SCOPED_LOCK(&t->mutex);
+    mem_free(t->lost);
+    t->lost = lost;
+    t->lost_len = 0;
+    for (size_t i = 0; i < len; i++) {
+        if (losses[i].object != 0) {
+            lost[t->lost_len++] = losses[i].object;
+        }
+    }
+    qsort(lost, t->lost_len, sizeof(*lost), order_u64);
+    return SHOAL_OK;
 }
 
 bool backup_target_has_lost(struct backup_target *t, uint64_t object)
 {
-    mutex_lock(&t->mutex);
-    const bool has_lost = is_lost(t, object);
-    mutex_unlock(&t->mutex);
-    return has_lost;
+    SCOPED_LOCK(&t->mutex);
+    return is_lost(t, object);
 }
 
 size_t backup_target_count_lost(struct backup_target *t, const struct catalog_map *m)
 {
-    uint64_t kept[BACKUP_LOST_MAX];
-    size_t len = 0;
-    mutex_lock(&t->mutex);
-    for (size_t i = 0; i < m->collections_len && len < t->lost_len; i++) {
+    size_t count = 0;
+    SCOPED_LOCK(&t->mutex);
+    for (size_t i = 0; i < m->collections_len && t->lost_len + t->suspects_len > 0; i++) {
         const struct catalog_collection *c = m->collections[i];
-        if (catalog_is_asleep(c) && is_lost(t, c->sleep.object)) {
-            kept[len++] = c->sleep.object;
-        }
+        count += catalog_is_asleep(c) && is_lost(t, c->sleep.object);
     }
-    memcpy(t->lost, kept, len * sizeof(*kept));
-    t->lost_len = len;
-    mutex_unlock(&t->mutex);
-    return len;
+    return count;
+}
+
+void backup_target_note_removal(struct backup_target *t)
+{
+    SCOPED_LOCK(&t->mutex);
+    if (t->lost_len > 0) {
+        job_wake(t->scrub);
+    }
+}
+
+/* --- lifecycle rules -------------------------------------------------------------------------- */
+
+/* One object stands for all that expire, until it is seen without a date. */
+static void note_expiry(void *arg, const char *name, const char *expiry)
+{
+    struct backup_target *t = arg;
+    char *trouble = t->troubles[TROUBLE_EXPIRY];
+    SCOPED_LOCK(&t->mutex);
+    if (expiry[0] == '\0' && strcmp(name, t->expiring) == 0) {
+        t->expiring[0] = trouble[0] = '\0';
+    } else if (expiry[0] != '\0' && t->expiring[0] == '\0') {
+        (void)slice_put(t->expiring, sizeof(t->expiring), 0, slice_from_str(name));
+        (void)snprintf(trouble, ERRBUF_TEXT_MAX,
+                       "a lifecycle rule of the bucket will delete objects that are still needed, "
+                       "such as %s (%s); exempt the store from it",
+                       t->expiring, expiry);
+    }
+}
+
+void backup_target_expiring(struct backup_target *t, char out[BACKUP_EXPIRING_MAX])
+{
+    SCOPED_LOCK(&t->mutex);
+    memcpy(out, t->expiring, sizeof(t->expiring));
+}
+
+void backup_target_look_at_expiring(struct backup_target *t, struct backup_store *store,
+                                    const char *recorded)
+{
+    char known[BACKUP_EXPIRING_MAX];
+    backup_target_expiring(t, known);
+    const char *name = known[0] != '\0' ? known : recorded;
+    if (name[0] != '\0' && store->ops->look(store, name, NULL, NULL) == SHOAL_ENOTFOUND) {
+        note_expiry(t, name, "");
+    }
+}
+
+enum shoal_err backup_target_check_expiry(struct backup_target *t, struct errbuf *why)
+{
+    SCOPED_LOCK(&t->mutex);
+    return t->expiring[0] == '\0' ? SHOAL_OK
+                                  : err_set(why, SHOAL_EINVAL, "%s", t->troubles[TROUBLE_EXPIRY]);
 }
 
 /* --- life ------------------------------------------------------------------------------------- */
@@ -348,7 +428,9 @@ static enum shoal_err open_channel(struct backup_target *t, enum channel_use use
                                                .clock = config->clock,
                                                .rand = config->rand,
                                                .cancel = &t->all->stopping,
-                                               .deadline_ns = &c->deadline_ns };
+                                               .deadline_ns = &c->deadline_ns,
+                                               .note_expiry = note_expiry,
+                                               .arg = t };
     c->base.ops = &ops;
     c->target = t;
     atomic_init(&c->deadline_ns, UINT64_MAX);
@@ -454,6 +536,7 @@ void backup_targets_release(struct backup_targets *all)
             free_inner(&t->channels[use].base);
         }
         mem_free(t->url);
+        mem_free(t->lost);
         cond_release(&t->unlocked);
         mutex_release(&t->mutex);
     }

@@ -11,13 +11,15 @@
 #ifndef SHOAL_SERVER_BACKUP_TARGET_H
 #define SHOAL_SERVER_BACKUP_TARGET_H
 
+#include "base/job.h"
 #include "base/thread.h"
 #include "server/backup/backups.h"
 #include "server/directory/cluster_lock.h"
 #include "server/directory/vitals.h"
 
-/* So many snapshots of sleeping collections are remembered as lost. */
-#define BACKUP_LOST_MAX 64
+/* So many snapshots of sleeping collections may wait for the scrub. */
+#define BACKUP_SUSPECTS_MAX 64
+#define BACKUP_EXPIRING_MAX 128
 
 /* The first two write only during a turn of the cluster. The last has no lock. */
 enum channel_use { CHANNEL_BACKUPS, CHANNEL_SLEEP, CHANNEL_READ, CHANNEL_WAKE, CHANNELS_LEN };
@@ -42,6 +44,8 @@ enum store_trouble {
     TROUBLE_SLEEPERS, /* the list of them cannot be kept */
     TROUBLE_STRAYS,
     TROUBLE_PRUNING,
+    TROUBLE_SCRUB,
+    TROUBLE_EXPIRY,
     TROUBLES_LEN
 };
 
@@ -54,11 +58,16 @@ struct backup_target {
     atomic_bool has_failed_call; /* since the store was last looked at */
     atomic_bool has_entries;     /* Its list of sleeping collections has some of this cluster. */
     atomic_bool needs_sync;      /* its backups or its owner have changed (sleep_sync.h) */
+    struct job *scrub;           /* takes up the suspects (backups_verify.c) */
     struct mutex mutex;
     struct cond unlocked;
     /* guarded by mutex */
     char troubles[TROUBLES_LEN][ERRBUF_TEXT_MAX]; /* each is a sentence, or empty */
-    uint64_t lost[BACKUP_LOST_MAX];               /* objects of sleeping collections */
+    char expiring[BACKUP_EXPIRING_MAX];           /* the object of TROUBLE_EXPIRY, or empty */
+    /* These are objects of sleeping collections. */
+    uint64_t suspects[BACKUP_SUSPECTS_MAX]; /* This process has met damage in them. */
+    size_t suspects_len;
+    uint64_t *lost; /* ascending; the store's record has them as damaged (backup_checks.h) */
     size_t lost_len;
 };
 
@@ -124,10 +133,31 @@ bool store_channel_stalls(struct store_channel *channel);
 
 /* An empty text ends the trouble. */
 void backup_target_set_trouble(struct backup_target *t, enum store_trouble kind, const char *text);
-/* Returns false if the object is new and there is no room for it. */
-bool backup_target_note_lost(struct backup_target *t, uint64_t object);
+
+/* Reports damage in a sleeping snapshot, and has the scrub read it unless the damage is recorded.
+ * Returns false if there is no room for another suspect. */
+bool backup_target_suspect(struct backup_target *t, uint64_t object);
+/* Copies the suspects, the oldest first, and returns their number. */
+size_t backup_target_suspects(struct backup_target *t, uint64_t out[BACKUP_SUSPECTS_MAX]);
+/* Forgets the first `len` of them, which the scrub has read. */
+void backup_target_clear_suspects(struct backup_target *t, size_t len);
+/* Takes over the sleeping snapshots among the recorded losses. SHOAL_ENOMEM. */
+SHOAL_MUST_CHECK enum shoal_err backup_target_set_lost(struct backup_target *t,
+                                                       const struct backup_loss *losses,
+                                                       size_t len);
+/* Returns whether the snapshot is a suspect, or recorded as damaged. */
 bool backup_target_has_lost(struct backup_target *t, uint64_t object);
-/* Forgets the lost objects in which no collection of the map sleeps, and returns how many stay. */
+/* Returns how many collections of the map sleep in such a snapshot. */
 size_t backup_target_count_lost(struct backup_target *t, const struct catalog_map *m);
+/* Has the scrub assess the recorded losses again, if a sleeping snapshot is among them. */
+void backup_target_note_removal(struct backup_target *t);
+
+/* Gives an object that a lifecycle rule will delete, or an empty name. */
+void backup_target_expiring(struct backup_target *t, char out[BACKUP_EXPIRING_MAX]);
+/* Asks the store whether that object still expires, or without one the `recorded` object. */
+void backup_target_look_at_expiring(struct backup_target *t, struct backup_store *store,
+                                    const char *recorded);
+/* SHOAL_EINVAL: there is such an object. */
+enum shoal_err backup_target_check_expiry(struct backup_target *t, struct errbuf *why);
 
 #endif

@@ -14,6 +14,8 @@
 /* It has less if the process has other stores, which would wait for it. */
 #define SHORT_READ_NS (5 * NS_PER_S)
 #define WATCH_MS 250u
+#define SCRUB_MS (UINT64_C(3600) * 1000)
+#define SCRUB_RETRY_MS 2000u
 
 uint64_t backups__now_s(const struct backups *b)
 {
@@ -57,6 +59,9 @@ static enum shoal_err lock_for_reading(struct backup_site *site, uint64_t deadli
 static enum shoal_err read_store(struct backups_work *work, struct errbuf *why)
 {
     TRY(backup_index_load(work->store, work->arena, &work->index, why));
+    TRY(backup_checks_load(work->store, work->arena, &work->checks, why));
+    backup_checks_apply(&work->checks, &work->index);
+    backup_target_look_at_expiring(work->site->target, work->store, work->checks.expiring);
     TRY(backup_owner_find(&work->site->backups->config, work->store, &work->index, &work->owner,
                           why));
     return backups__remember(work);
@@ -102,6 +107,7 @@ enum shoal_err backups__begin(struct backup_site *site, uint64_t deadline_ns, st
     if (rc != SHOAL_OK) {
         return rc;
     }
+    out->begun_ms = directory_time_ns(site->backups->config.directory, TIME_OF_BACKUPS) / NS_PER_MS;
     rc = read_store(out, why);
     if (rc != SHOAL_OK) {
         backups__end(out);
@@ -118,7 +124,8 @@ enum shoal_err backups__refuse_missing(struct errbuf *why, struct slice name)
 
 static enum shoal_err extend_listing(const struct backup_target *t,
                                      const struct backup_index *index,
-                                     const struct sleep_index *sleepers, struct backup_listing *out)
+                                     const struct sleep_index *sleepers,
+                                     const struct backup_checks *checks, struct backup_listing *out)
 {
     const struct backup *latest = backup_owner_latest(
         index, directory_cluster(t->config->directory), SLICE_LIT(""));
@@ -138,11 +145,13 @@ static enum shoal_err extend_listing(const struct backup_target *t,
     for (size_t i = 0; i < index->len; i++) {
         backups[out->backups_len] = index->list[i];
         backups[out->backups_len].zone = t->zone;
-        backups[out->backups_len++].is_latest = &index->list[i] == latest;
+        backups[out->backups_len++].is_latest = &index->list[i] == latest && !latest->is_damaged;
     }
     for (size_t i = 0; i < sleepers->len; i++) {
         if (sleepers->list[i].state != COPY_REMOVING) {
             copies[out->copies_len] = sleepers->list[i];
+            copies[out->copies_len].is_damaged = backup_checks_have_lost(checks,
+                                                                         sleepers->list[i].object);
             copies[out->copies_len++].zone = t->zone;
         }
     }
@@ -158,9 +167,11 @@ static enum shoal_err list_store(struct backup_site *site, uint64_t deadline_ns,
     struct backup_store *store = backup_target_store(site->target, CHANNEL_READ);
     struct backup_index index;
     struct sleep_index sleepers;
+    struct backup_checks checks;
     TRY(lock_for_reading(site, deadline_ns, why));
     enum shoal_err rc = backup_index_load(store, arena, &index, why);
     rc = rc != SHOAL_OK ? rc : sleep_index_load(store, arena, &sleepers, why);
+    rc = rc != SHOAL_OK ? rc : backup_checks_load(store, arena, &checks, why);
     backup_target_unlock(site->target, CHANNEL_READ);
     if (rc != SHOAL_OK) {
         return rc;
@@ -169,7 +180,8 @@ static enum shoal_err list_store(struct backup_site *site, uint64_t deadline_ns,
         (void)err_set(&out->warning, SHOAL_ECORRUPT, SLEEP_INDEX " in %s is damaged",
                       site->target->url);
     }
-    return extend_listing(site->target, &index, &sleepers, out);
+    backup_checks_apply(&checks, &index);
+    return extend_listing(site->target, &index, &sleepers, &checks, out);
 }
 
 enum shoal_err backups_list(struct backups *b, uint64_t deadline_ns, struct arena *arena,
@@ -196,7 +208,7 @@ static enum shoal_err remove_backup(struct backups_work *work, struct backup *go
 {
     const bool was_owner = work->owner.is_owner && !work->owner.is_heir;
     TRY(backup_remove(&work->index, work->store, gone, why));
-    TRY(backups__remember(work));
+    TRY(backups__record_checks(work));
     if (!was_owner || work->owner.cluster == 0) {
         return backup_owner_tidy(&work->owner, work->store, &work->index, why);
     }
@@ -262,9 +274,20 @@ static enum shoal_err start_site(struct backup_site *site, struct errbuf *why)
         .name = "backup-watch", .run = backups__run_watch, .arg = site, .every_ms = WATCH_MS
     };
     site->schedule = (struct job){ .name = "backup", .run = backups__run_schedule, .arg = site };
+    /* The watch wakes the scrub for its first round. A library has no regular rounds. */
+    const bool is_watched = config->takes_sleepers || config->every_ms > 0;
+    const bool is_server = config->name != NULL;
+    site->scrub = (struct job){ .name = "backup-scrub",
+                                .run = backups__run_scrub,
+                                .arg = site,
+                                .first_ms = is_server ? is_watched * SCRUB_MS : JOB_WHEN_WOKEN,
+                                .every_ms = is_server ? SCRUB_MS : 0,
+                                .retry_ms = SCRUB_RETRY_MS,
+                                .retry_ms_max = SCRUB_MS };
+    backups__register_counters(site);
+    TRY(job_start(&site->scrub, why));
     TRY(config->takes_sleepers ? sleeper_new(site->target, &site->sleeper, why) : SHOAL_OK);
-    backups__count_failures(site);
-    TRY(config->takes_sleepers || config->every_ms > 0 ? job_start(&site->watch, why) : SHOAL_OK);
+    TRY(is_watched ? job_start(&site->watch, why) : SHOAL_OK);
     return config->every_ms > 0 ? job_start(&site->schedule, why) : SHOAL_OK;
 }
 
@@ -280,6 +303,7 @@ enum shoal_err backups_new(const struct backups_config *config, struct backups *
     for (size_t i = 0; i < BACKUP_STORES_MAX; i++) {
         b->sites[i].backups = b;
         b->sites[i].target = &b->targets.list[i];
+        b->targets.list[i].scrub = &b->sites[i].scrub;
         arena_init(&b->sites[i].arena, BACKUP_ARENA_MAX);
     }
     TRY(backup_targets_open(&b->targets, &b->config, why));
@@ -298,7 +322,7 @@ bool backups_are_busy(struct backups *b)
     bool is_busy = waker_is_busy(b->waker);
     for (size_t i = 0; i < b->targets.len; i++) {
         struct backup_site *site = &b->sites[i];
-        is_busy = is_busy || job_is_busy(&site->schedule) ||
+        is_busy = is_busy || job_is_busy(&site->schedule) || job_is_busy(&site->scrub) ||
                   (site->sleeper != NULL && sleeper_is_busy(site->sleeper));
     }
     return is_busy;
@@ -310,6 +334,7 @@ void backups_stop(struct backups *b)
     for (size_t i = 0; i < b->targets.len; i++) {
         job_cancel(&b->sites[i].schedule);
         job_cancel(&b->sites[i].watch);
+        job_cancel(&b->sites[i].scrub);
     }
 }
 
@@ -322,6 +347,7 @@ void backups_free(struct backups *b)
     for (size_t i = 0; i < b->targets.len; i++) {
         job_stop(&b->sites[i].schedule);
         job_stop(&b->sites[i].watch);
+        job_stop(&b->sites[i].scrub);
         sleeper_free(b->sites[i].sleeper);
     }
     for (size_t i = 0; i < b->targets.len; i++) { /* Each watch has read all sites. */

@@ -2,6 +2,7 @@
  * a store (backup_store.h), made when asked for or on a schedule, and restored from there.
  *
  *     index.json                    all backups; written last, so that what it names is whole
+ *     checks.json                   what the scrub has checked and found (backup_checks.h)
  *     backups/<name>/<n>.json       of one collection: the parts of its snapshot, in order
  *     backups/<name>/catalog.json   aliases, tenants and quotas (backup_catalog.h)
  *     parts/<xx>/<sha256>           a part, by the sum of its bytes
@@ -16,9 +17,11 @@
  * backup is begun in the index before its first part is sent. One that did not come to its end is
  * removed by the next.
  *
- * A collection that cannot be saved is named in the backup, which takes over its last good copy. A
- * process may have a store for each zone (backup_target.h). Each has its own index and schedule,
- * and all the tenants.
+ * A backup fails if it cannot save a collection. A partial one, as the schedule makes them, names
+ * the collection instead, and takes over its last good copy. A process may have a store for each
+ * zone (backup_target.h). Each has its own index and schedule, and all the tenants.
+ *
+ * A store is scrubbed (backup_scrub.h), and its bad parts are sent again (backup_damage.h).
  *
  * One process of a cluster at a time writes to a store (backup_target.h). All that have a schedule
  * for it keep it together: whoever is there when a backup is due makes it, and the others see it in
@@ -72,6 +75,7 @@ struct backup_collection {
         saved_ms;    /* since 1970; it is earlier than the backup for a copy that was taken over */
     uint64_t object; /* of the snapshot in which it slept then; 0: it was awake */
     const char *zones; /* as a zone_set lists them; NULL: it had none, or they are not known */
+    bool is_damaged;   /* by the record of checks; not kept in the index */
 };
 
 /* A collection that a backup could not save. */
@@ -99,6 +103,7 @@ struct sleep_copy {
     uint64_t first_shard;
     enum sleep_copy_state state;
     bool is_detached; /* the store is another cluster's */
+    bool is_damaged;  /* only backups_list tells it */
     char sha256[DIGEST_HEX_LEN + 1];
 };
 
@@ -108,6 +113,7 @@ struct backup {
     uint64_t cluster;   /* that made it; 0: an earlier version has not noted it */
     bool is_detached;   /* the store was another cluster's (backup_owner.h) */
     bool is_latest;     /* "latest" stands for it; not kept in the store */
+    bool is_damaged;    /* A collection is, or its catalog; not kept in the index. */
     bool is_scheduled;
     bool is_whole;  /* false: being made, or given up */
     bool is_of_all; /* collections; false: one was asked for */
@@ -120,6 +126,24 @@ struct backup {
     uint64_t aliases;
     uint64_t tenants;
     char catalog_sha256[DIGEST_HEX_LEN + 1]; /* empty: it has no catalog.json */
+};
+
+/* A copy in a store that cannot be restored. */
+struct backup_loss {
+    const char *backup;     /* the name of a backup or of a sleep_copy */
+    const char *collection; /* empty: the backup's aliases and tenants */
+    uint64_t object;        /* of a sleep_copy; else 0 */
+    const char *reason;
+};
+
+struct verify_report {
+    bool is_sound;         /* Both lists are empty. */
+    uint64_t parts, bytes; /* that were read */
+    uint64_t repaired;     /* parts */
+    struct backup_loss *losses;
+    size_t losses_len;
+    const char **faults; /* sentences about whatever else is wrong */
+    size_t faults_len;
 };
 
 /* All of it lies in an arena. */
@@ -140,6 +164,7 @@ struct made_backups {
 struct backup_request {
     struct slice collection; /* empty: all */
     bool adopts;             /* this cluster becomes the store's owner first */
+    bool is_partial;         /* It goes on without the collections that cannot be saved. */
     uint64_t deadline_ns;
 };
 
@@ -156,7 +181,7 @@ SHOAL_MUST_CHECK enum shoal_err backups_new(const struct backups_config *config,
  * and as sleeper_put_to_sleep. */
 SHOAL_MUST_CHECK enum shoal_err backups_put_to_sleep(struct backups *b, struct slice name,
                                                      uint64_t deadline_ns, struct errbuf *why);
-/* Tells whether the schedule is at work, or a collection falls asleep or wakes. */
+/* Tells whether the schedule or the scrub is at work, or a collection falls asleep or wakes. */
 bool backups_are_busy(struct backups *b);
 /* Ends the schedule; what is under way ends with the snapshots (snapshots_stop). Idempotent. */
 void backups_stop(struct backups *b);
@@ -164,7 +189,8 @@ void backups_free(struct backups *b); /* NULL is fine */
 SCOPE_POINTER(struct backups, backups_free);
 
 /* Makes a backup in each store, after waiting for one that any process is making. What *out points
- * to lies in the arena. If a store fails, the others still get their backups. */
+ * to lies in the arena. If a store fails, the others still get their backups. SHOAL_EUNAVAILABLE
+ * names a collection that cannot be saved now, and SHOAL_EDENIED one that its zones keep out. */
 SHOAL_MUST_CHECK enum shoal_err backups_create(struct backups *b,
                                                const struct backup_request *request,
                                                struct arena *arena, struct made_backups *out,
@@ -173,6 +199,13 @@ SHOAL_MUST_CHECK enum shoal_err backups_create(struct backups *b,
 SHOAL_MUST_CHECK enum shoal_err backups_list(struct backups *b, uint64_t deadline_ns,
                                              struct arena *arena, struct backup_listing *out,
                                              struct errbuf *why);
+/* Reads all of each store back, and repairs what it can. Damage is no failure. The report lies in
+ * the arena. If a store fails, the others are still checked. */
+SHOAL_MUST_CHECK enum shoal_err backups_verify(struct backups *b, uint64_t deadline_ns,
+                                               struct arena *arena, struct verify_report *out,
+                                               struct errbuf *why);
+/* Gives the name of the sleep_copy with this object. */
+void backups_name_copy(uint64_t object, char out[BACKUP_NAME_MAX]);
 /* Tells whether a name is that of a sleep_copy, and not of a backup. */
 static inline bool backups_names_a_copy(struct slice name)
 {

@@ -20,6 +20,7 @@ struct backup_job {
     const struct backups_config *config;
     struct backup *backup;
     uint64_t sent;
+    bool is_partial;        /* It goes on without a collection that cannot be saved. */
     bool is_store_at_fault; /* for the last collection's failure */
     unsigned refusals;      /* by the store, since a collection was last saved */
     struct errbuf refusal;  /* the last of them */
@@ -171,7 +172,7 @@ static void close_gap(struct backup *backup, size_t n)
 
 /* Loads the parts that the n-th collection has in the latest earlier backup of the same line.
  * *found is its entry there, or NULL. */
-static enum shoal_err load_last_copy(const struct backup_job *job, size_t n,
+static enum shoal_err load_last_copy(const struct backup_job *job, size_t n, bool may_be_damaged,
                                      const struct backup_collection **found,
                                      struct backup_parts *parts, struct errbuf *why)
 {
@@ -182,12 +183,15 @@ static enum shoal_err load_last_copy(const struct backup_job *job, size_t n,
         const struct backup *earlier = &work->index.list[i];
         const struct backup_collection *c = backup_find(earlier, name);
         char object[BACKUP_OBJECT_NAME_MAX];
-        if (c == NULL || !earlier->is_whole || !backup_owner_may_prune(&work->owner, earlier)) {
+        if (c == NULL || !earlier->is_whole || !backup_owner_may_prune(&work->owner, earlier) ||
+            (c->is_damaged && !may_be_damaged)) {
             continue;
         }
         backup_object(earlier, (size_t)(c - earlier->collections), object);
-        const enum shoal_err rc = backup_parts_load(work->store, object, parts, why);
-        TRY(rc == SHOAL_ENOTFOUND || rc == SHOAL_ECORRUPT ? SHOAL_OK : rc);
+        const enum shoal_err rc = backup_store_blame(
+            work->store, object, backup_parts_load(work->store, object, parts, why), why);
+        TRY(rc == SHOAL_ECORRUPT ? SHOAL_OK : rc);
+        job->work->checks.has_findings |= rc == SHOAL_ECORRUPT;
         *found = rc == SHOAL_OK ? c : NULL;
         err_clear(why);
     }
@@ -204,8 +208,11 @@ static enum shoal_err send_collection(struct backup_job *job, size_t i, const ch
     TRY(backup_parts_cut(path, sha256, reuse, earlier, &parts, why));
     job->is_store_at_fault = true; /* until the parts are sent */
     TRY(backup_parts_save(&parts, job->work->store, object, why));
-    TRY(backup_parts_send(&parts, path, job->work->store, &job->target->all->stopping, &job->sent,
-                          why));
+    backup_checks_mark(&job->work->checks, 0, &parts);
+    const enum shoal_err rc = backup_parts_send(&parts, path, job->work->store,
+                                                &job->target->all->stopping, &job->sent, why);
+    TRY(backup_checks_learn(&job->work->checks, 0, &parts));
+    TRY(rc);
     job->is_store_at_fault = false;
     job->backup->collections[i].bytes = parts.bytes;
     return SHOAL_OK;
@@ -224,8 +231,11 @@ static enum shoal_err copy_sleeper(struct backup_job *job, size_t i,
     backup_object(job->backup, i, object);
     TRY(sleep_store_load(&from, asleep->sleep.sha256, &parts, why));
     TRY(backup_parts_save(&parts, job->work->store, object, why));
-    TRY(backup_parts_copy(&parts, &from.base, job->work->store, &job->target->all->stopping,
-                          &job->sent, why));
+    backup_checks_mark(&job->work->checks, 0, &parts);
+    const enum shoal_err rc = backup_parts_copy(&parts, &from.base, job->work->store,
+                                                &job->target->all->stopping, &job->sent, why);
+    TRY(backup_checks_learn(&job->work->checks, 0, &parts));
+    TRY(rc);
     job->backup->collections[i].bytes = parts.bytes;
     job->backup->collections[i].object = asleep->sleep.object;
     return SHOAL_OK;
@@ -259,15 +269,15 @@ static enum shoal_err take_and_send(struct backup_job *job, size_t i,
     return rc;
 }
 
-/* Gateways before 0.6.0 cannot restore a backup that reuses parts. If the store has lost one of
- * them, all is read again. */
+/* Gateways before 0.6.0 cannot restore a backup that reuses parts. If one of them is bad in the
+ * store, all is read again. */
 static enum shoal_err save_changes(struct backup_job *job, size_t i, struct errbuf *why)
 {
     const struct backup_collection *found = NULL;
     SCOPED(backup_parts_release) struct backup_parts earlier = { .list = NULL };
     job->is_store_at_fault = true;
     if (directory_version(job->config->directory) >= CLUSTER_0_6) {
-        TRY(load_last_copy(job, i, &found, &earlier, why));
+        TRY(load_last_copy(job, i, true, &found, &earlier, why));
     }
     job->is_store_at_fault = false;
     const enum shoal_err rc = take_and_send(job, i, &earlier, why);
@@ -303,8 +313,21 @@ static enum shoal_err save_collection(struct backup_job *job, size_t i, struct e
     return save_changes(job, i, why);
 }
 
+static enum shoal_err refuse_gap(const struct backup_job *job, const char *name, enum shoal_err rc,
+                                 const struct errbuf *cause, struct errbuf *why)
+{
+    if (job->is_store_at_fault) {
+        return err_set(why, rc, "collection %s: %s", name, err_why(cause, rc));
+    }
+    return err_set(why, rc == SHOAL_EDENIED ? rc : SHOAL_EUNAVAILABLE,
+                   "collection %s cannot be saved, so no backup was made (`partial` saves the "
+                   "others): %s",
+                   name, err_why(cause, rc));
+}
+
 /* Names the collections from `from` on in the index, and then stores them. A backup of all goes on
- * without one that was dropped or cannot be saved; its size stays 0. */
+ * without one that was dropped, and a partial one without one that cannot be saved. Its size then
+ * stays 0. */
 static enum shoal_err save_from(struct backup_job *job, size_t from, struct errbuf *why)
 {
     struct backup *backup = job->backup;
@@ -328,8 +351,10 @@ static enum shoal_err save_from(struct backup_job *job, size_t from, struct errb
         }
         if (is_dropped(job, name)) {
             log_info("a collection was dropped during a backup", LOG_STR("collection", name));
-        } else {
+        } else if (job->is_partial) {
             rc = open_gap(job, name, failure, &cause);
+        } else {
+            return refuse_gap(job, name, failure, &cause, why);
         }
     }
     return rc;
@@ -350,19 +375,27 @@ static enum shoal_err save_successors(struct backup_job *job, struct errbuf *why
 
 /* --- last good copies ------------------------------------------------------------------------- */
 
-/* Gives the n-th collection its last copy, if it has one. */
+/* Gives the n-th collection its last sound copy, or else a damaged one, which may yet be repaired.
+ */
 static enum shoal_err take_over(struct backup_job *job, size_t n, struct errbuf *why)
 {
+    struct backups_work *work = job->work;
     const struct backup_collection *found = NULL;
     char object[BACKUP_OBJECT_NAME_MAX];
     SCOPED(backup_parts_release) struct backup_parts parts = { .list = NULL };
-    TRY(load_last_copy(job, n, &found, &parts, why));
-    if (found != NULL) {
-        backup_object(job->backup, n, object);
-        TRY(backup_parts_save(&parts, job->work->store, object, why));
-        job->backup->collections[n] = *found;
+    TRY(load_last_copy(job, n, false, &found, &parts, why));
+    TRY(found == NULL ? load_last_copy(job, n, true, &found, &parts, why) : SHOAL_OK);
+    if (found == NULL) {
+        return SHOAL_OK;
     }
-    return SHOAL_OK;
+    backup_object(job->backup, n, object);
+    TRY(backup_parts_save(&parts, work->store, object, why));
+    job->backup->collections[n] = *found;
+    const enum shoal_err rc = backup_parts_look(&parts, work->store, &job->target->all->stopping,
+                                                why);
+    TRY(rc == SHOAL_ECORRUPT ? SHOAL_OK : rc);
+    err_clear(why);
+    return backup_checks_learn(&work->checks, 0, &parts);
 }
 
 /* A collection that has moved to the store of another gateway leaves this one with the old backups.
@@ -428,10 +461,13 @@ static enum shoal_err keep_last_copies(struct backup_job *job, struct errbuf *wh
 
 /* --- a backup --------------------------------------------------------------------------------- */
 
-static struct backup_job begin_job(struct backups_work *work, struct backup *backup)
+static struct backup_job begin_job(struct backups_work *work, struct backup *backup,
+                                   bool is_partial)
 {
     struct backup_target *t = work->site->target;
-    return (struct backup_job){ .work = work, .target = t, .config = t->config, .backup = backup };
+    return (struct backup_job){
+        .work = work, .target = t, .config = t->config, .backup = backup, .is_partial = is_partial
+    };
 }
 
 /* A backup that has saved no collection has failed. The exception is a scheduled one whose
@@ -474,8 +510,9 @@ enum shoal_err backups__make(struct backups_work *work, const struct backup_orde
                              struct backup *out, uint64_t *sent, struct errbuf *why)
 {
     prune(work);
+    backups__scrub_share(work); /* It comes first, so that this backup replaces what it finds. */
     struct backup *backup = &work->index.list[work->index.len];
-    struct backup_job job = begin_job(work, backup);
+    struct backup_job job = begin_job(work, backup, order->is_partial);
     *backup = (struct backup){ .created_s = order->created_s,
                                .cluster = work->owner.cluster,
                                .zone = job.target->zone,
@@ -485,11 +522,19 @@ enum shoal_err backups__make(struct backups_work *work, const struct backup_orde
     name_backup(&work->index, backup->created_s, backup->name);
     enum shoal_err rc = store_all(&job, order->collection, why);
     *sent += job.sent;
-    TRY(rc);
+    if (rc != SHOAL_OK) {
+        if (!job.is_store_at_fault && !atomic_load(&job.target->all->stopping)) {
+            prune(work);
+        }
+        TRY(backups__record_findings(work));
+        return rc;
+    }
     backup->is_whole = true;
+    backups__assess(work);
     backup_owner_expire(&work->owner, &work->index, order->is_scheduled ? job.config->keep : 0);
     TRY(backup_index_save(&work->index, work->store, why));
-    backup->is_latest = backup == backup_owner_latest(&work->index, backup->cluster, SLICE_LIT(""));
+    backup->is_latest = !backup->is_damaged &&
+                        backup == backup_owner_latest(&work->index, backup->cluster, SLICE_LIT(""));
     *out = *backup;
     log_info("backup made", LOG_STR("name", out->name), LOG_STR("store", job.target->url),
              LOG_U64("collections", backup_stored_len(out)), LOG_U64("missing", out->gaps_len),
@@ -500,8 +545,8 @@ enum shoal_err backups__make(struct backups_work *work, const struct backup_orde
     atomic_store(&job.target->needs_sync, true);
     rc = backup_owner_tidy(&work->owner, work->store, &work->index, why);
     prune(work);
-    TRY(rc);
-    return backups__remember(work);
+    TRY(backups__record_for_repair(work));
+    return rc;
 }
 
 static bool may_retry(struct backup_target *t, const struct backup_gap *gap)
@@ -529,7 +574,7 @@ static void drop_empty_tries(struct backup_job *job, size_t from)
     for (; job->backup->collections_len > from; job->backup->collections_len--) {
         backup_object(job->backup, job->backup->collections_len - 1, object);
         if (job->backup->collections[job->backup->collections_len - 1].bytes > 0 ||
-            store->ops->look(store, object, NULL) != SHOAL_ENOTFOUND) {
+            store->ops->look(store, object, NULL, NULL) != SHOAL_ENOTFOUND) {
             return;
         }
     }
@@ -538,7 +583,7 @@ static void drop_empty_tries(struct backup_job *job, size_t from)
 enum shoal_err backups__complete(struct backups_work *work, struct backup *backup,
                                  struct errbuf *why)
 {
-    struct backup_job job = begin_job(work, backup);
+    struct backup_job job = begin_job(work, backup, true);
     const size_t had = backup->collections_len;
     const size_t gaps_len = backup->gaps_len;
     TRY(make_room(&job, gaps_len));
@@ -555,6 +600,7 @@ enum shoal_err backups__complete(struct backups_work *work, struct backup *backu
                  LOG_U64("missing", backup->gaps_len));
         atomic_store(&job.target->needs_sync, true);
     }
+    TRY(backups__record_findings(work));
     return backups__remember(work);
 }
 
@@ -580,6 +626,7 @@ static enum shoal_err create_in(struct backup_site *site, const struct backup_re
     const bool follows_first = out->len > 0 && out->list[0].created_s >= last_s;
     const struct backup_order order = {
         .collection = request->collection,
+        .is_partial = request->is_partial,
         .created_s = follows_first ? out->list[0].created_s : backups__now_s(site->backups),
     };
     const enum shoal_err rc = make_next(&work, request->adopts, &order, out, why);

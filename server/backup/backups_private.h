@@ -3,11 +3,13 @@
  *     backups_create.c     making one, and removing those that are too old
  *     backups_schedule.c   the job that makes them when they are due
  *     backups_status.c     the job that watches a store, and what it tells
+ *     backups_verify.c     scrubbing a store: beside a backup, as a job, and when asked
  *     backups_restore.c    restoring from one (restore_plan.h) */
 #ifndef SHOAL_SERVER_BACKUPS_PRIVATE_H
 #define SHOAL_SERVER_BACKUPS_PRIVATE_H
 
 #include "base/job.h"
+#include "server/backup/backup_checks.h"
 #include "server/backup/backup_owner.h"
 #include "server/backup/backup_target.h"
 
@@ -16,6 +18,7 @@ struct store_watch {
     bool has_greeted;
     uint64_t looked_ms; /* 0: never */
     bool has_failed;
+    bool has_woken_scrub;
     uint64_t posted_ms;
     uint64_t shared_ms;
     uint64_t tokens; /* the sum of those of the other gateways */
@@ -29,14 +32,18 @@ struct backup_site {
     struct sleeper *sleeper; /* NULL unless the store takes sleepers */
     struct job schedule;
     struct job watch;
+    struct job scrub;
     struct store_watch watched;
     struct metric_counter *failures;
+    struct metric_counter *repairs;
     /* Guarded by the mutex of the backups; this is what the index said when it was last read. */
     uint64_t writes; /* counts how often it was read or written during a turn */
     bool is_detached;
     uint64_t last_s;   /* when the last backup of everything was begun; 0: there is none */
     uint64_t failed_s; /* when the last one failed here */
+    uint64_t checked_s; /* the oldest check; 0: not known */
     struct arena arena;
+    const char *damage;      /* a sentence about the recorded losses, in the arena; NULL: none */
     struct backup_gap *gaps; /* of that backup; in the arena, as is the next */
     uint64_t *kept_s;        /* for each gap, the time of its last good copy; 0: there is none */
     size_t gaps_len;
@@ -58,9 +65,12 @@ struct backups_work {
     struct backup_site *site;
     struct backup_store *store; /* as the turn lets write to it */
     struct backup_index index;  /* in the arena */
+    struct backup_checks checks; /* in the arena */
+    struct errbuf scrub_failure; /* the first one during this work; its code is 0 otherwise */
     struct backup_owner owner;
     struct arena *arena;
     uint64_t deadline_ns;
+    uint64_t begun_ms; /* since 1970; when it got the turn */
     bool has_turn;
     uint64_t writes; /* of the site, from before a look without the turn */
 };
@@ -88,6 +98,7 @@ struct backup_order {
     struct slice collection; /* empty: all */
     uint64_t created_s;
     bool is_scheduled;
+    bool is_partial;
 };
 /* *sent grows by the bytes that the store did not have. */
 SHOAL_MUST_CHECK enum shoal_err backups__make(struct backups_work *work,
@@ -102,10 +113,22 @@ SHOAL_MUST_CHECK enum shoal_err backups__complete(struct backups_work *work, str
 /* backups_schedule.c: the job of one backup_site. */
 enum shoal_err backups__run_schedule(void *arg, struct errbuf *why);
 
+/* backups_verify.c; all but the job need the turn. Failures go to work->scrub_failure. */
+enum shoal_err backups__run_scrub(void *arg, struct errbuf *why);
+/* Reads a bounded share of the store back, and brings what it finds to the status. */
+void backups__scrub_share(struct backups_work *work);
+/* Runs backup_damage_assess. */
+void backups__assess(struct backups_work *work);
+/* Saves the record of checks, and brings it and the failure to the status. SHOAL_ENOMEM. */
+SHOAL_MUST_CHECK enum shoal_err backups__record_checks(struct backups_work *work);
+/* Does the same, and has the job repair the bad parts that are left. */
+SHOAL_MUST_CHECK enum shoal_err backups__record_for_repair(struct backups_work *work);
+/* If the work has met damage, this assesses it, and records it for repair. */
+SHOAL_MUST_CHECK enum shoal_err backups__record_findings(struct backups_work *work);
+
 /* backups_status.c: */
 enum shoal_err backups__run_watch(void *arg, struct errbuf *why);
-/* Registers the counter of failures. */
-void backups__count_failures(struct backup_site *site);
+void backups__register_counters(struct backup_site *site);
 /* Takes over what the index says. SHOAL_ENOMEM. */
 SHOAL_MUST_CHECK enum shoal_err backups__remember(const struct backups_work *work);
 /* Tells whether the last backup of everything is known to have a copy of the collection. */

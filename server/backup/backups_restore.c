@@ -46,12 +46,17 @@ static void inherit(const struct restore_plan *plan, struct restore_source *r)
 static void note_passed_over(const struct restore_source *r, struct backup_report *report)
 {
     struct name_list newer = { .count = 0 };
+    struct name_list damaged = { .count = 0 };
     const struct backup *last = &r->work.index.list[r->work.index.len - 1];
     for (const struct backup *other = last; other > r->backup; other--) {
         if (other->is_whole && other->is_detached && !backup_is_empty(other)) {
             name_list_add(&newer, other->name);
+        } else if (other->is_damaged) {
+            name_list_add(&damaged, other->name);
         }
     }
+    backup_report_names(report, "these backups are newer, but damaged, and not \"latest\"",
+                        &damaged);
     backup_report_names(report, "these backups are newer, but detached, and not \"latest\"",
                         &newer);
 }
@@ -108,6 +113,7 @@ static enum shoal_err load_saved(const struct restore_plan *plan, struct restore
     if (rc != SHOAL_ECORRUPT) {
         return rc;
     }
+    r->work.checks.has_findings = true;
     if (plan->request->collection.len == 0) {
         return err_set(why, rc, "%s; restore another backup, or each collection by its name",
                        err_why(why, rc));
@@ -176,6 +182,7 @@ static enum shoal_err read_source(struct restore_plan *plan, struct restore_sour
 {
     const struct restore_request *request = plan->request;
     const bool wants_latest = slice_is(request->name, "latest");
+    backups__assess(&r->work); /* What was damaged may have been put back. */
     r->backup = wants_latest ? backup_owner_latest(&r->work.index, r->work.owner.cluster,
                                                    request->collection)
                              : backup_index_find(&r->work.index, request->name);
@@ -204,6 +211,9 @@ static enum shoal_err read_source(struct restore_plan *plan, struct restore_sour
 static void close_source(struct restore_source *r)
 {
     catalog_map_unref(r->saved);
+    if (backups__record_findings(&r->work) != SHOAL_OK) {
+        log_warn("the status lacks what a restore has found, until the store is next looked at");
+    }
     atomic_store(&r->work.site->target->needs_sync, true);
     backups__end(&r->work);
 }

@@ -48,7 +48,9 @@ static enum shoal_err make_or_complete(struct backups_work *work, uint64_t *paus
                                        struct errbuf *why)
 {
     const struct backups *b = work->site->backups;
-    const struct backup_order order = { .created_s = backups__now_s(b), .is_scheduled = true };
+    const struct backup_order order = { .created_s = backups__now_s(b),
+                                        .is_scheduled = true,
+                                        .is_partial = true };
     const uint64_t begun_ms = clock_mono_ms(b->config.clock);
     struct backup *incomplete = find_incomplete(work);
     struct backup made;

@@ -2,6 +2,7 @@
 
 #include "base/hash.h"
 #include "base/log.h"
+#include "base/order.h"
 #include "server/backup/backups_private.h"
 #include "server/backup/store_sharing.h"
 
@@ -17,6 +18,7 @@
 /* A backup is late after half a period more, but at least after this. */
 #define GRACE_S_MIN 5u
 #define TROUBLE_MAX (64u << 10)
+#define LOSSES_SHOWN_MAX 8u
 
 const char *const backup_state_words[] = { "ok",   "none",   "warning", "incomplete",
                                            "late", "failed", NULL };
@@ -29,6 +31,7 @@ static enum shoal_err remember_gaps(struct backup_site *site, const struct backu
     arena_reset(&site->arena);
     site->gaps_len = 0;
     site->saved_len = 0;
+    site->damage = NULL;
     site->gaps = arena_array(&site->arena, len + 1, sizeof(*site->gaps));
     site->kept_s = arena_array(&site->arena, len + 1, sizeof(*site->kept_s));
     if (site->gaps == NULL || site->kept_s == NULL) {
@@ -61,6 +64,31 @@ static enum shoal_err remember_names(struct backup_site *site, const struct back
     return site->saved == NULL ? SHOAL_ENOMEM : SHOAL_OK;
 }
 
+static enum shoal_err remember_losses(struct backup_site *site, const struct backup_checks *checks)
+{
+    SCOPED(buf_release) struct buf text = buf_make(TROUBLE_MAX);
+    struct slice kept;
+    TRY(backup_target_set_lost(site->target, checks->losses, checks->losses_len));
+    if (checks->losses_len == 0) {
+        return SHOAL_OK;
+    }
+    (void)buf_append_str(&text, "damaged: ");
+    for (size_t i = 0; i < checks->losses_len && i < LOSSES_SHOWN_MAX; i++) {
+        const struct backup_loss *loss = &checks->losses[i];
+        (void)buf_printf(&text, "%s%s in %s", i > 0 ? ", " : "",
+                         loss->collection[0] != '\0' ? loss->collection : "aliases and tenants",
+                         loss->backup);
+    }
+    (void)buf_printf(&text,
+                     "%s (%s); `shoal snapshot verify` repairs what it can and lists the rest, "
+                     "which you can then delete",
+                     checks->losses_len > LOSSES_SHOWN_MAX ? " and others" : "",
+                     checks->losses[0].reason);
+    TRY(buf_keep(&text, &site->arena, &kept));
+    site->damage = kept.data;
+    return SHOAL_OK;
+}
+
 bool backups__has_saved(struct backup_site *site, const char *name)
 {
     const uint64_t hash = hash64(name, strlen(name));
@@ -91,7 +119,9 @@ enum shoal_err backups__remember(const struct backups_work *work)
     if (site->last_s > site->failed_s) { /* Another gateway may have made it. */
         backup_target_set_trouble(site->target, TROUBLE_BACKUP, "");
     }
+    site->checked_s = backup_checks_oldest_ms(&work->checks) / 1000;
     TRY(remember_gaps(site, last));
+    TRY(remember_losses(site, &work->checks));
     return remember_names(site, last);
 }
 
@@ -149,8 +179,8 @@ static void judge_troubles(struct store_verdict *v)
     }
     mutex_unlock(&t->mutex);
     if (lost > 0) {
-        (void)buf_printf(worsen(v, BACKUPS_FAILED), "%zu%s sleeping collection%s cannot wake", lost,
-                         lost == BACKUP_LOST_MAX ? " or more" : "", lost == 1 ? "" : "s");
+        (void)buf_printf(worsen(v, BACKUPS_FAILED), "%zu sleeping collection%s cannot wake", lost,
+                         lost == 1 ? "" : "s");
     }
 }
 
@@ -195,6 +225,11 @@ static void judge_backups(struct store_verdict *v)
     const char *first_reason = NULL;
     out->last_s = out->complete_s = site->last_s;
     out->is_detached = site->is_detached;
+    out->checked_s = site->checked_s;
+    out->check_age_s = max_u64(backups__now_s(b), site->checked_s) - site->checked_s;
+    if (site->damage != NULL) {
+        (void)buf_append_str(worsen(v, BACKUPS_FAILED), site->damage);
+    }
     out->is_late = b->config.every_ms > 0 &&
                    (site->last_s > 0 ? is_overdue(b, site->last_s)
                                      : !site->is_detached && is_overdue(b, b->started_s));
@@ -314,13 +349,17 @@ static void set_gauge(const struct backup_site *site, const char *name, const ch
     metric_set(gauge, (double)value);
 }
 
-void backups__count_failures(struct backup_site *site)
+void backups__register_counters(struct backup_site *site)
 {
     struct metric_label label;
     const struct metric_desc desc = describe(site, "shoal_backup_failures_total",
                                              "Backups of everything that failed in this process.",
                                              &label);
     (void)metrics_counter(site->backups->config.metrics, &desc, &site->failures);
+    const struct metric_desc repairs = describe(
+        site, "shoal_backup_repaired_parts_total",
+        "Bad parts of a store that this process has sent again.", &label);
+    (void)metrics_counter(site->backups->config.metrics, &repairs, &site->repairs);
 }
 
 void backups_observe(struct backups *b)
@@ -339,6 +378,9 @@ void backups_observe(struct backups *b)
                   list[i].is_late);
         set_gauge(site, "shoal_backup_missing_collections",
                   "Collections that the backups do not save.", list[i].missing_len);
+        set_gauge(site, "shoal_backup_check_age_seconds",
+                  "The age of the oldest check of a part in the store; 0 if it is not known.",
+                  list[i].checked_s > 0 ? list[i].check_age_s : 0);
         if (b->config.every_ms > 0) {
             set_gauge(
                 site, "shoal_backup_timestamp_seconds",
@@ -381,6 +423,13 @@ static void look_when_due(struct backup_site *site)
                  LOG_ERR(rc, &why));
     }
     w->has_failed = rc != SHOAL_OK;
+    /* The scrub looks for work after a start, and when the store has things without a record. */
+    if (rc == SHOAL_OK &&
+        (work.checks.passes_len > 0 ? !w->has_woken_scrub
+                                    : work.index.len > 0 || atomic_load(&t->has_entries))) {
+        w->has_woken_scrub = true;
+        job_wake(&site->scrub);
+    }
 }
 
 static void check_sharing_when_due(struct backup_site *site, const struct gateway_notices *others)

@@ -27,6 +27,8 @@ struct backup_status {
     enum backup_state state;
     uint64_t last_s;     /* All but `missing` was saved then or later; 0: no backup is known. */
     uint64_t complete_s; /* the same with the collections that the last backup has failed on */
+    uint64_t checked_s;  /* Every part was read back or written then or later; 0: not known. */
+    uint64_t check_age_s;
     bool is_late;
     bool is_detached;
     const char **missing; /* collections that are not saved as they should be */

@@ -1,6 +1,7 @@
 #include "server/backup/restore_plan.h"
 
 #include "base/json/json_type.h"
+#include "base/log.h"
 #include "server/backup/sleep_store.h"
 #include "server/backup/sleep_sync.h"
 #include "server/catalog/catalog_aliases.h"
@@ -171,7 +172,7 @@ static enum shoal_err recover(const struct run *r, struct restore_item *item,
     struct warning warning = { .text = "" };
     enum shoal_err rc = snapshots_upload_path(config->snapshots, path, why);
     if (rc == SHOAL_OK) {
-        rc = backup_parts_fetch(parts, store, path, &r->plan->backups->targets.stopping, why);
+        rc = backup_parts_fetch(parts, store, NULL, path, &r->plan->backups->targets.stopping, why);
         if (rc == SHOAL_OK) {
             rc = snapshots_recover(config->snapshots, slice_from_str(item->name), SNAPSHOT_WHOLE,
                                    path, slice_from_str(parts->reuses ? "" : parts->sha256),
@@ -186,10 +187,25 @@ static enum shoal_err recover(const struct run *r, struct restore_item *item,
     return rc;
 }
 
+/* Reads the parts that the restore has not come to, so that one repair covers all. */
+static enum shoal_err note_damage(const struct run *r, struct backups_work *work,
+                                  const struct backup_parts *parts)
+{
+    struct errbuf why = { 0 };
+    const enum shoal_err rc = backup_parts_check(parts, work->store,
+                                                 &r->plan->backups->targets.stopping, &why);
+    if (rc != SHOAL_OK && rc != SHOAL_ECORRUPT) {
+        log_warn("a damaged backup may have further bad parts", LOG_ERR(rc, &why));
+    }
+    work->checks.has_findings = true;
+    return backup_checks_learn(&work->checks, 0, parts);
+}
+
 static enum shoal_err from_backup(const struct run *r, struct restore_item *item,
                                   struct errbuf *why)
 {
-    const struct restore_source *source = item->backup_source;
+    struct restore_source *source = item->backup_source;
+    struct backup_store *store = source->work.store;
     const struct zone_set zones = zone_set_parse(slice_from_str(item->saved->zones));
     char object[BACKUP_OBJECT_NAME_MAX];
     SCOPED(backup_parts_release) struct backup_parts parts = { .list = NULL };
@@ -197,12 +213,11 @@ static enum shoal_err from_backup(const struct run *r, struct restore_item *item
         return SHOAL_EDENIED; /* No byte of it is to come here. */
     }
     backup_object(source->backup, (size_t)(item->saved - source->backup->collections), object);
-    const enum shoal_err rc = backup_parts_load(source->work.store, object, &parts, why);
-    if (rc == SHOAL_ENOTFOUND) {
-        return err_set(why, SHOAL_ECORRUPT, "the store of the backups has lost %s", object);
-    }
-    TRY(rc);
-    return recover(r, item, &parts, source->work.store, why);
+    enum shoal_err rc = backup_store_blame(store, object,
+                                           backup_parts_load(store, object, &parts, why), why);
+    rc = rc != SHOAL_OK ? rc : recover(r, item, &parts, store, why);
+    TRY(rc == SHOAL_ECORRUPT ? note_damage(r, &source->work, &parts) : SHOAL_OK);
+    return rc;
 }
 
 static enum shoal_err adopt(const struct run *r, const struct sleep_copy *copy,
@@ -229,7 +244,9 @@ static enum shoal_err from_copy(const struct run *r, struct restore_item *item, 
     SCOPED(catalog_map_unref) struct catalog_map *m = directory_map(r->config->directory);
     const struct catalog_collection *c = catalog_map_find(m, slice_from_str(item->name));
     TRY(c == NULL ? SHOAL_OK : gateway_check_zones(r->config->gateway, &c->zones, why));
-    if (c == NULL && may_adopt) {
+    /* Adopting reads no part, so it would not notice the damage that is recorded. */
+    if (c == NULL && may_adopt &&
+        !backup_checks_have_lost(&item->copy_source->work.checks, copy->object)) {
         const enum shoal_err rc = adopt(r, copy, &objects, why);
         item->outcome = rc == SHOAL_OK ? RESTORED_ASLEEP : NOT_RESTORED;
         /* The snapshot itself needs no description, and no catalog that can adopt. */
@@ -326,6 +343,9 @@ static enum shoal_err restore_copy(struct run *r, struct restore_item *item, boo
 {
     struct errbuf cause = { 0 };
     enum shoal_err rc = from_copy(r, item, may_adopt, &cause);
+    if (rc == SHOAL_ECORRUPT) {
+        (void)backup_target_suspect(item->copy_source->work.site->target, item->copy->object);
+    }
     if (rc == SHOAL_ECORRUPT && item->saved != NULL) {
         name_list_add(&r->damaged, item->name);
         item->copy = NULL;

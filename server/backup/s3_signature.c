@@ -47,8 +47,8 @@ static void add_checksum(struct signer *s, struct slice body)
         digest_raw(body, sum);
     }
     base64_encode_to(slice_make(sum, len), text);
-    add_field(s, has_md5 ? "content-md5:" : "x-amz-checksum-sha256:",
-              slice_make(text, BASE64_LEN(len)));
+    add_field(
+        s, has_md5 ? "content-md5:" : "x-amz-checksum-sha256:", slice_make(text, BASE64_LEN(len)));
 }
 
 static enum shoal_err list_fields(struct signer *s)

@@ -49,12 +49,17 @@ bool sleep_index_keeps(const struct sleep_index *index, uint64_t object)
     return false;
 }
 
+void backups_name_copy(uint64_t object, char out[BACKUP_NAME_MAX])
+{
+    (void)snprintf(out, BACKUP_NAME_MAX, SLEEP_COPY_PREFIX "%016" PRIx64, object);
+}
+
 bool sleep_copy_is_called(const struct sleep_copy *copy, struct slice name)
 {
     char by_object[BACKUP_NAME_MAX];
     char by_cluster[BACKUP_NAME_MAX];
-    (void)snprintf(by_object, sizeof(by_object), SLEEP_COPY_PREFIX "%016" PRIx64, copy->object);
-    (void)snprintf(by_cluster, sizeof(by_cluster), SLEEP_COPY_PREFIX "%016" PRIx64, copy->cluster);
+    backups_name_copy(copy->object, by_object);
+    backups_name_copy(copy->cluster, by_cluster);
     return copy->state != COPY_REMOVING &&
            (slice_is(name, by_object) || slice_is(name, by_cluster));
 }

@@ -39,11 +39,11 @@ static enum shoal_err get_object(struct backup_store *base, const char *name, st
 }
 
 static enum shoal_err look_for_object(struct backup_store *base, const char *name,
-                                      struct errbuf *why)
+                                      struct stored_object *out, struct errbuf *why)
 {
     char placed[OBJECT_NAME_MAX];
     struct backup_store *inner = place(base, name, placed);
-    return inner->ops->look(inner, placed, why);
+    return inner->ops->look(inner, placed, out, why);
 }
 
 static enum shoal_err remove_object(struct backup_store *base, const char *name, struct errbuf *why)
@@ -81,7 +81,7 @@ struct part_reuse {
 };
 
 /* A part that the store cannot copy is sent, so only a failed look counts as a failure. */
-static enum shoal_err reuse_part(void *arg, const struct backup_part *part, struct errbuf *why)
+static enum shoal_err reuse_part(void *arg, struct backup_part *part, struct errbuf *why)
 {
     struct part_reuse *r = arg;
     char from[OBJECT_NAME_MAX];
@@ -95,13 +95,13 @@ static enum shoal_err reuse_part(void *arg, const struct backup_part *part, stru
     } else {
         backup_part_name(part->sha256, from);
     }
-    const enum shoal_err rc = inner->ops->look(inner, from, why);
+    const enum shoal_err rc = backup_store_expect(inner, from, part->bytes, why);
     if (rc == SHOAL_OK) {
         const bool is_copied = inner->ops->copy(inner, from, to, r->earlier->object != 0, NULL) ==
                                SHOAL_OK;
         atomic_store(is_copied ? &r->has_copied : &r->cannot_copy, true);
     }
-    return rc == SHOAL_ENOTFOUND ? SHOAL_OK : rc;
+    return rc == SHOAL_ENOTFOUND || rc == SHOAL_ECORRUPT ? SHOAL_OK : rc;
 }
 
 enum shoal_err sleep_store_send(struct sleep_store *s, uint64_t earlier, const char *path,
@@ -138,17 +138,12 @@ enum shoal_err sleep_store_load(struct sleep_store *s, const char *sha256, struc
         backup_parts_release(out);
         return err_set(why, SHOAL_ECORRUPT, PARTS " in the store is of another snapshot");
     }
-    return rc;
+    return backup_store_blame(&s->base, PARTS, rc, why);
 }
 
 enum shoal_err sleep_store_look(struct sleep_store *s, struct errbuf *why)
 {
-    return look_for_object(&s->base, PARTS, why);
-}
-
-static enum shoal_err look_for_part(void *arg, const struct backup_part *part, struct errbuf *why)
-{
-    return look_for_object(arg, part->sha256, why);
+    return look_for_object(&s->base, PARTS, NULL, why);
 }
 
 enum shoal_err sleep_store_check(struct sleep_store *s, const char *sha256,
@@ -163,8 +158,7 @@ enum shoal_err sleep_store_check(struct sleep_store *s, const char *sha256,
         const size_t left = (size_t)(parts.list + parts.len - some.list);
         some.len = left < SAMPLE_PARTS ? left : SAMPLE_PARTS;
     }
-    const enum shoal_err rc = backup_parts_each(&some, NULL, look_for_part, &s->base, why);
-    return rc == SHOAL_ENOTFOUND ? err_set(why, SHOAL_ECORRUPT, "the store has lost a part") : rc;
+    return backup_parts_look(&some, &s->base, NULL, why);
 }
 
 enum shoal_err sleep_store_describe(struct sleep_store *s, const struct catalog_collection *c,

@@ -33,7 +33,7 @@ SHOAL_MUST_CHECK enum shoal_err sleep_store_load(struct sleep_store *s, const ch
                                                  struct backup_parts *out, struct errbuf *why);
 /* Looks for the list of the parts. SHOAL_ENOTFOUND. */
 SHOAL_MUST_CHECK enum shoal_err sleep_store_look(struct sleep_store *s, struct errbuf *why);
-/* Looks for each part, or with a `sampler` for a few dozen, and reads none. SHOAL_ECORRUPT. */
+/* Runs backup_parts_look for all parts, or with a `sampler` for a few dozen. SHOAL_ECORRUPT. */
 SHOAL_MUST_CHECK enum shoal_err sleep_store_check(struct sleep_store *s, const char *sha256,
                                                   const struct rand_source *sampler,
                                                   struct errbuf *why);

@@ -144,7 +144,7 @@ static enum shoal_err list_unlisted(struct sync *s, struct errbuf *why)
         }
         const enum shoal_err rc = sleep_store_load(&objects, c->sleep.sha256, &parts, why);
         if (rc == SHOAL_ECORRUPT) {
-            has_room = backup_target_note_lost(s->t, c->sleep.object);
+            has_room = backup_target_suspect(s->t, c->sleep.object);
             err_clear(why);
             continue;
         }
@@ -274,7 +274,11 @@ static enum shoal_err drop_marked(struct sync *s, struct errbuf *why)
             TRY(sleep_index_add(&s->index, s->index.list[i]));
         }
     }
-    return s->index.len == had ? SHOAL_OK : save(s, why);
+    if (s->index.len < had) {
+        TRY(save(s, why));
+        backup_target_note_removal(s->t);
+    }
+    return SHOAL_OK;
 }
 
 static enum shoal_err propose(struct sync *s, struct buf *command, struct errbuf *why)
@@ -355,7 +359,7 @@ static enum shoal_err check_some(struct sync *s, struct sleep_sync_state *state,
                                                           s->t->config->rand, why)
                                       : SHOAL_OK;
         if (rc == SHOAL_ECORRUPT) {
-            (void)backup_target_note_lost(s->t, copy->object);
+            (void)backup_target_suspect(s->t, copy->object);
         } else if (rc != SHOAL_OK) {
             return rc;
         }

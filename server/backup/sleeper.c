@@ -88,6 +88,7 @@ static enum shoal_err send_closed(struct sleeper *s, const struct catalog_collec
                       "the collection was written to or changed meanwhile, and stays awake");
     (void)config->disk->remove_file(config->disk->arg, path, NULL); /* A start removes it too. */
     TRY(rc);
+    TRY(backup_target_check_expiry(s->target, why)); /* The rule may cover only these objects. */
     struct catalog_sleep sleep = { .object = object, .points = file.points };
     memcpy(sleep.sha256, file.sha256, sizeof(sleep.sha256));
     TRY(sleep_sync_list(s->target, c, &sleep, file.bytes, why));
@@ -138,6 +139,7 @@ static enum shoal_err fall_asleep(struct sleeper *s, const struct catalog_collec
     if (directory_require(s->config->directory, CLUSTER_0_3, "sleep", why) != SHOAL_OK) {
         return SHOAL_EUNAVAILABLE;
     }
+    TRY(backup_target_check_expiry(s->target, why));
     buf_init(&command, CATALOG_COMMAND_MAX);
     (void)catalog_command_close(&command, name, c->revision, object);
     TRY(directory_propose_printed(s->config->directory, &command, deadline_ns, &revision, why));

@@ -18,7 +18,8 @@ SHOAL_MUST_CHECK enum shoal_err sleeper_new(struct backup_target *target, struct
                                             struct errbuf *why);
 /* Returns when the collection of this name or alias sleeps. SHOAL_ENOTFOUND, SHOAL_ECONFLICT (it
  * was written to meanwhile, its shards are moving, or a gateway does not share the store),
- * SHOAL_EDENIED, SHOAL_ETIMEOUT, and the store's failures. */
+ * SHOAL_EINVAL (the store lets objects expire), SHOAL_EDENIED, SHOAL_ETIMEOUT, and the store's
+ * failures. */
 SHOAL_MUST_CHECK enum shoal_err sleeper_put_to_sleep(struct sleeper *s, struct slice name,
                                                      uint64_t deadline_ns, struct errbuf *why);
 bool sleeper_is_busy(struct sleeper *s);

@@ -4,6 +4,7 @@
 
 #include <errno.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 struct dir_store {
@@ -52,12 +53,17 @@ static enum shoal_err dir_put(struct backup_store *base, const char *name, struc
     return rc;
 }
 
-static enum shoal_err dir_look(struct backup_store *base, const char *name, struct errbuf *why)
+static enum shoal_err dir_look(struct backup_store *base, const char *name,
+                               struct stored_object *out, struct errbuf *why)
 {
     struct dir_store *s = (struct dir_store *)base;
     char path[DISK_PATH_MAX];
+    struct stat file;
     TRY(path_of(s, name, path, why));
-    if (access(path, F_OK) == 0) {
+    if (stat(path, &file) == 0) {
+        if (out != NULL) {
+            *out = (struct stored_object){ .bytes = (uint64_t)file.st_size };
+        }
         return SHOAL_OK;
     }
     return errno == ENOENT || errno == ENOTDIR ? SHOAL_ENOTFOUND
@@ -69,7 +75,7 @@ static enum shoal_err dir_get(struct backup_store *base, const char *name, struc
 {
     struct dir_store *s = (struct dir_store *)base;
     char path[DISK_PATH_MAX];
-    TRY(dir_look(base, name, why));
+    TRY(dir_look(base, name, NULL, why));
     TRY(path_of(s, name, path, why));
     return s->disk->read_whole(s->disk->arg, path, out, why);
 }
@@ -94,7 +100,7 @@ static enum shoal_err dir_remove(struct backup_store *base, const char *name, st
 {
     struct dir_store *s = (struct dir_store *)base;
     char path[DISK_PATH_MAX];
-    const enum shoal_err rc = dir_look(base, name, why);
+    const enum shoal_err rc = dir_look(base, name, NULL, why);
     if (rc != SHOAL_OK) {
         return rc == SHOAL_ENOTFOUND ? SHOAL_OK : rc;
     }
@@ -138,17 +144,4 @@ enum shoal_err backup_store_dir(const char *place, const struct disk *disk,
     }
     *out = &s->base;
     return SHOAL_OK;
-}
-
-enum shoal_err backup_store_open(const char *url, const struct backup_store_config *config,
-                                 struct backup_store **out, struct errbuf *why)
-{
-    *out = NULL;
-    if (url[0] == '/' || strncmp(url, "file://", 7) == 0) {
-        return backup_store_dir(url[0] == '/' ? url : url + 7, config->disk, out, why);
-    }
-    return strncmp(url, "s3://", 5) == 0
-               ? backup_store_s3(url + 5, config, out, why)
-               : err_set(why, SHOAL_EINVAL,
-                         "\"%s\" is no place for backups; give /DIR or s3://BUCKET/PREFIX", url);
 }

@@ -44,6 +44,8 @@ struct s3_store {
     const struct rand_source *rand;
     const atomic_bool *cancel;
     const _Atomic uint64_t *deadline_ns;
+    void (*note_expiry)(void *arg, const char *name, const char *expiry);
+    void *arg;
     char url[S3_URL_MAX];
     char place[S3_URL_MAX]; /* BUCKET/PREFIX */
     char region[S3_REGION_MAX + 1];
@@ -72,6 +74,8 @@ struct s3_request {
     uint64_t retry_after_s;
     char said[1024];                /* the beginning of the answer's body */
     char region[S3_REGION_MAX + 1]; /* where the server says that the bucket is; may be empty */
+    struct stored_object object;
+    char expiry[160]; /* the field x-amz-expiration; may be empty */
 };
 
 /* --- one try ---------------------------------------------------------------------------------- */
@@ -88,6 +92,16 @@ static void take_field(void *arg, struct slice name, struct slice value)
     struct s3_request *r = arg;
     if (http_name_is(name, "x-amz-bucket-region")) {
         (void)slice_put(r->region, sizeof(r->region), 0, value);
+    } else if (http_name_is(name, "content-length")) {
+        char digits[SLICE_DECIMAL_MAX + 1];
+        (void)slice_put(digits, sizeof(digits), 0, value);
+        r->object.bytes = strtoull(digits, NULL, 10);
+    } else if (http_name_is(name, "x-amz-storage-class")) {
+        r->object.is_archived |= slice_is(value, "GLACIER") || slice_is(value, "DEEP_ARCHIVE");
+    } else if (http_name_is(name, "x-amz-archive-status")) { /* of Intelligent-Tiering */
+        r->object.is_archived = true;
+    } else if (http_name_is(name, "x-amz-expiration")) {
+        (void)slice_put(r->expiry, sizeof(r->expiry), 0, value);
     }
 }
 
@@ -221,12 +235,17 @@ static enum shoal_err ask_once(struct s3_store *s, struct s3_request *r, struct 
 {
     r->said[0] = '\0';
     r->status = 0;
+    r->object = (struct stored_object){ .bytes = STORED_BYTES_UNKNOWN };
+    r->expiry[0] = '\0';
     TRY(s3_credentials_get(s->credentials, &r->keys, why));
     enum shoal_err rc = ask_with_keys(s, r, why);
     if (rc == SHOAL_EIO && refuses_keys(r) && s3_credentials_renew(s->credentials, &r->keys, why)) {
         rc = SHOAL_EUNAVAILABLE;
     }
     s3_keys_release(&r->keys);
+    if (rc == SHOAL_OK && s->note_expiry != NULL) {
+        s->note_expiry(s->arg, r->name, r->expiry);
+    }
     return rc;
 }
 
@@ -337,10 +356,14 @@ static enum shoal_err s3_get(struct backup_store *base, const char *name, struct
 }
 
 /* A 403 needs no probe here: at worst an object is sent that the store has already. */
-static enum shoal_err s3_look(struct backup_store *base, const char *name, struct errbuf *why)
+static enum shoal_err s3_look(struct backup_store *base, const char *name,
+                              struct stored_object *out, struct errbuf *why)
 {
     struct s3_request r = { .method = "HEAD", .name = name };
     const enum shoal_err rc = ask((struct s3_store *)base, &r, why);
+    if (out != NULL) {
+        *out = r.object;
+    }
     return rc == SHOAL_EIO && r.status == 403 ? SHOAL_ENOTFOUND : rc;
 }
 
@@ -383,6 +406,8 @@ enum shoal_err backup_store_s3(const char *place, const struct backup_store_conf
     s->rand = config->rand;
     s->cancel = config->cancel;
     s->deadline_ns = config->deadline_ns;
+    s->note_expiry = config->note_expiry;
+    s->arg = config->arg;
     http_pool_init(&s->pool, BACKUP_CALLS_MAX);
     atomic_init(&s->index_missed_ns, UINT64_MAX);
     memcpy(s->url, bucket.url, sizeof(s->url));

@@ -46,7 +46,13 @@ static enum shoal_err restore_through(struct backup_target *t, const struct cata
                                                 c->sleep.object);
     SCOPED(backup_parts_release) struct backup_parts parts = { .list = NULL };
     TRY(sleep_store_load(&store, c->sleep.sha256, &parts, why));
-    TRY(backup_parts_fetch(&parts, &store.base, path, &t->all->stopping, why));
+    /* A backup that was made while it slept has the same parts. */
+    TRY(backup_parts_fetch(&parts, &store.base, store.inner, path, &t->all->stopping, why));
+    for (size_t i = 0; i < parts.len; i++) {
+        if (parts.list[i].health == PART_BAD) { /* It stays the last copy outside the cluster. */
+            (void)backup_target_suspect(t, c->sleep.object);
+        }
+    }
     return snapshots_wake(t->config->snapshots, c, path,
                           clock_mono_ns(t->config->clock) + RESTORE_NS, why);
 }
@@ -97,7 +103,7 @@ static void run(void *arg)
                      c->sleep.object, err_why(&cause, rc),
                      rc == SHOAL_ECORRUPT ? "; " BACKUP_LOST_ADVICE : "");
         if (rc == SHOAL_ECORRUPT) {
-            (void)backup_target_note_lost(waking->target, c->sleep.object);
+            (void)backup_target_suspect(waking->target, c->sleep.object);
         }
         metric_add(w->failures, 1);
         log_error("a collection sleeps on", LOG_ERR(rc, &why));

@@ -22,7 +22,7 @@ extern const struct handler get_status_handler, get_caller_handler, resource_han
     list_tenants_handler, get_tenant_handler, create_tenant_handler, change_tenant_handler,
     delete_tenant_handler, erase_tenant_handler, create_key_handler, rotate_key_handler,
     revoke_key_handler, optimize_collection_handler, verify_collection_handler,
-    sleep_collection_handler, wake_collection_handler;
+    sleep_collection_handler, wake_collection_handler, verify_backups_handler;
 
 const char *const option_names[OPTIONS_LEN] = { "wait",           "ordering", "timeout",
                                                 "consistency",    "priority", "checksum",
@@ -322,6 +322,8 @@ static const struct operation rows[] = {
       .handler = &list_backups_handler, .tag = "Backups" },
     { "create_backup", "POST", "/v1/snapshots", NEEDS_OPERATOR, OPTION_TIMEOUT, SLOW,
       .handler = &create_backup_handler },
+    { "verify_backups", "POST", "/v1/snapshots/verify", NEEDS_OPERATOR, OPTION_TIMEOUT, SLOW,
+      .handler = &verify_backups_handler },
     { "restore_backup", "POST", "/v1/snapshots/{s}/restore", NEEDS_OPERATOR, OPTION_TIMEOUT, SLOW,
       .handler = &restore_backup_handler },
     { "delete_backup", "DELETE", "/v1/snapshots/{s}", NEEDS_OPERATOR, OPTION_TIMEOUT, SLOW,

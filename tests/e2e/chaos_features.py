@@ -521,7 +521,7 @@ class World(Sickness):
                 reports.append(self.gateway("us").call("POST", "/v1/snapshots/latest/restore",
                                                        {"collection": name}))
         if len(reports) > 1:
-            self.call("us", "POST", "/v1/snapshots", {"adopt": True})
+            self.call("us", "POST", "/v1/snapshots", {"adopt": True, "partial": True})
         assert all(status == 200 for status, _ in reports), reports
         # A backup that began as a collection fell asleep wakes it, and has its last write.
         adopted = {name for _, report in reports for name in report["restored"]["asleep"]}

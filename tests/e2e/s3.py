@@ -1,6 +1,7 @@
 """A small S3-compatible server for tests: objects in memory, and no request without a signature
 that fits (AWS Signature Version 4, written down from its definition)."""
 
+import base64
 import hashlib
 import hmac
 import http.server
@@ -13,6 +14,10 @@ KEY, SECRET, REGION = "key", "secret/with+signs", "eu-test-1"
 
 def signed(key, text):
     return hmac.new(key, text.encode(), hashlib.sha256).digest()
+
+
+def md5_of(body):
+    return base64.b64encode(hashlib.md5(body).digest()).decode()
 
 
 def signature(method, path, fields, names, scope, when, payload, secret):
@@ -33,9 +38,16 @@ class Bucket:
     is answered instead. Without `may_list` a missing object is a 403, as it is for a key without
     s3:ListBucket. With a `token`, each request must have signed it. `writes` has the path and the
     time of each PUT that was taken. `keys` has the secret and the token of each key; one that is
-    taken out has expired. `callers` has the key and the client's port of each signed request."""
+    taken out has expired. `callers` has the key and the client's port of each signed request.
 
-    def __init__(self, may_list=True, token=None):
+    `fields(path)` gives further fields of the replies about an object. The paths in `archived` are
+    in the class GLACIER until they are written again. A bucket that `is_locked` has Object Lock
+    with a default retention: it demands a checksum, and keeps each body in `versions`."""
+
+    def __init__(self, may_list=True, token=None, is_locked=False):
+        self.versions = []
+        self.archived = set()
+        self.fields = lambda path: {}
         self.objects = {}
         self.writes = []
         self.keys = {KEY: (SECRET, token)}
@@ -55,12 +67,26 @@ class Bucket:
                 self.send_response(status)
                 self.send_header("Content-Length", str(len(body)))
                 self.send_header("x-amz-bucket-region", REGION)
+                if status == 200:
+                    for name, value in bucket.fields(self.path).items():
+                        self.send_header(name, value)
+                    if self.path in bucket.archived:
+                        self.send_header("x-amz-storage-class", "GLACIER")
                 self.end_headers()
                 if self.command != "HEAD":
                     self.wfile.write(body)
 
-            def refuse(self, status, code="SlowDown"):
-                self.answer(status, f"<Error><Code>{code}</Code></Error>".encode())
+            def refuse(self, status, code="SlowDown", message=""):
+                message = message and f"<Message>{message}</Message>"
+                self.answer(status, f"<Error><Code>{code}</Code>{message}</Error>".encode())
+
+            def refuse_archived(self):
+                self.refuse(403, "InvalidObjectState",
+                            "The operation is not valid for the object's storage class")
+
+            def has_checksum(self):
+                return any(name.lower().startswith(("content-md5", "x-amz-checksum-"))
+                           for name in self.headers)
 
             def key(self):
                 return self.headers["Authorization"].partition("Credential=")[2].partition("/")[0]
@@ -98,15 +124,27 @@ class Bucket:
                         self.refuse(403, "AccessDenied")
                     elif source not in bucket.objects:
                         self.refuse(404, "NoSuchKey")
+                    elif source in bucket.archived:
+                        self.refuse_archived()
                     else:
                         bucket.objects[self.path] = bucket.objects[source]
                         self.answer(200, b"<CopyObjectResult/>")
+                elif self.headers.get("Content-MD5", md5_of(body)) != md5_of(body):
+                    self.refuse(400, "BadDigest")
+                elif self.command == "PUT" and is_locked and not self.has_checksum():
+                    self.refuse(400, "InvalidRequest", "Content-MD5 OR x-amz-checksum- HTTP header "
+                                "is required for Put Object requests with Object Lock parameters")
+                elif self.command == "GET" and self.path in bucket.archived:
+                    self.refuse_archived()
                 elif self.command == "PUT":
+                    bucket.archived.discard(self.path)
+                    bucket.versions += [(self.path, body)] * is_locked
                     bucket.writes.append((self.path, time.monotonic()))
                     bucket.objects[self.path] = body
                     self.answer(200)
                 elif self.command == "DELETE":
                     bucket.objects.pop(self.path, None)
+                    bucket.archived.discard(self.path)
                     self.answer(204)
                 elif "list-type=2" in self.path and may_list:
                     self.answer(200, bucket.listing(self.path))

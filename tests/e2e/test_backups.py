@@ -102,7 +102,8 @@ def test_a_backup_that_fails_half_way_is_removed_by_the_next(tmp_path):
         assert status == 500 and "s3:PutObject" in answer["status"]["error"]
         assert tries[0] == tries[1]  # a server that has no time is asked again
         left, = server.ok("GET", "/v1/snapshots")
-        assert not left["whole"]
+        assert (left["whole"], left["state"], left["latest"]) == (False, "unfinished", False)
+        assert server.call("POST", "/v1/snapshots/latest/restore")[0] == 404
         assert server.call("POST", f"/v1/snapshots/{left['name']}/restore")[0] == 404
         bucket.fail = lambda method, path: None
         made = server.ok("POST", "/v1/snapshots")

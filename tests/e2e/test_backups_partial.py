@@ -7,6 +7,8 @@ from s3 import Bucket
 from shoald import Shoald, until
 from stores import count, health, holds, make, restore, shoal, sleep, sleeping, write
 
+PARTIAL = {"partial": True}
+
 
 def last(server):
     return [b for b in server.ok("GET", "/v1/snapshots") if b["whole"]][-1]
@@ -37,7 +39,9 @@ def test_the_rest_is_saved_and_the_last_good_copy_outlives_pruning(tmp_path):
         assert "backup_missing_collections 2" in metrics and "backup_healthy 0" in metrics
         assert "incomplete" in shoal(a, "status")[1]
         code, said = shoal(a, "snapshot", "create")
-        assert code == 1 and "could not save secret, and has no copy" in said
+        assert code == 1 and "collection narrowed cannot be saved" in said
+        code, said = shoal(a, "snapshot", "create", "--partial")
+        assert code == 0 and "could not save secret, and has no copy" in said
     assert holds(tmp_path / "store", "books") and not holds(tmp_path / "store", "secret")
     with Shoald(tmp_path / "b", args=store) as b:
         notes = "\n".join(restore(b)["notes"])
@@ -58,13 +62,32 @@ def test_a_backup_of_nothing_fails_and_the_time_stands_while_one_lacks_a_collect
             good = until(lambda: a.call("POST", "/v1/snapshots")[1].get("result"), [a])
             saved = int(time.time())
         until(lambda: time.time() > saved + 1)
-        status, reply = a.call("POST", "/v1/snapshots")
+        status, reply = a.call("POST", "/v1/snapshots", PARTIAL)
         assert status == 503 and "nothing was saved" in reply["status"]["error"]
         assert last(a)["name"] == good["name"]
         make(a, "books", 1, zones=["home"])
         a.ok("PATCH", "/collections/books", {"zones": []})
-        assert [m["name"] for m in a.ok("POST", "/v1/snapshots")["missing"]] == ["spread"]
+        status, reply = a.call("POST", "/v1/snapshots")
+        assert status == 503 and "collection spread cannot be saved" in reply["status"]["error"]
+        assert a.ok("GET", "/v1/snapshots")[-1]["name"] == good["name"]
+        made = a.ok("POST", "/v1/snapshots", PARTIAL)
+        assert (made["state"], [m["name"] for m in made["missing"]]) == ("partial", ["spread"])
         assert 0 < stamp() <= saved
+
+
+def test_the_schedule_goes_on_beside_a_dead_collection_and_keeps_the_last_complete_one(tmp_path):
+    args = ["--backup-to", tmp_path / "store", "--backup-every", "100ms", "--backup-keep", "1"]
+    with Shoald(tmp_path / "a", args=args) as a:
+        def finished():
+            return [(b["state"], b["collections"]) for b in a.ok("GET", "/v1/snapshots")
+                    if b["whole"]]
+
+        make(a, "books", 1)
+        with Shoald(tmp_path / "b", name="b", roles="node", join=a.nng):
+            make(a, "spread", 4, shard_number=2, replication_factor=1)
+            until(lambda: finished() == [("complete", ["books", "spread"])], [a])
+        until(lambda: a.times_logged("missing=1") >= 2, [a])
+        assert finished() == [("complete", ["books", "spread"]), ("partial", ["books", "spread"])]
 
 
 def test_each_zone_has_its_store_and_one_that_fails_stops_no_other(tmp_path):

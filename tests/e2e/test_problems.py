@@ -14,6 +14,7 @@ from followed import Followed, fill, options
 from machines import Site, ask, cli, create, put
 from provider import Provider, whole
 from shoald import BIN, Shoald, until
+from stores import count, make, restore
 from test_collection_copy import cluster  # noqa: F401
 from test_embedder_change import Embedders, Notes
 
@@ -215,12 +216,40 @@ def test_another_gateway_gives_up_the_copy_of_a_silent_one(cluster: tuple[Shoald
         copying = pool.submit(b.call, "PUT", "/collections/copy", COPY)
         until(lambda: "unfinished_copy" in problems(a), cluster)
         with b.standing_still():
-            saved = a.ok("POST", "/v1/snapshots", {"collection": "copy"})["name"]
+            for path, body in (("/v1/snapshots", {"collection": "copy"}), ("/v1/snapshots", {}),
+                               ("/snapshots", None)):
+                status, answer = a.call("POST", path, body)
+                assert status == 503 and "still filling `copy`" in answer["status"]["error"]
+            assert a.ok("GET", "/v1/snapshots") == []
             until(lambda: not a.ok("GET", "/collections/copy/exists")["exists"], cluster)
         assert copying.result()[0] == 409
+    failed = expect(a, "yellow", "backup_failing")["backup_failing"]
+    assert "collection copy cannot be saved" in failed["cause"]
+    assert a.ok("POST", "/v1/snapshots")["collections"] == ["source"]
     expect(a, "green")
-    a.ok("POST", f"/v1/snapshots/{saved}/restore", {"collection": "copy"})
-    assert "saved before" in expect(a, "yellow", "unfinished_copy")["unfinished_copy"]["cause"]
+
+
+def test_half_a_copy_of_an_earlier_release_opens_but_replaces_nothing(tmp_path: Path) -> None:
+    mark = b'"copier":7,'
+    name = "c" * len(mark)  # The mark takes its bytes, so the manifest keeps its length.
+    with Shoald(tmp_path / "a") as a:
+        make(a, name + "c", 2)
+        file = a.data / "snapshots" / f"{name}c" / a.ok("POST", f"/collections/{name}c/snapshots")[
+            "name"]
+        head = b'"name":"%bc","settings":{%b'
+        assert head % (name.encode(), b"") in file.read_bytes()
+        file.write_bytes(file.read_bytes().replace(head % (name.encode(), b""), head % (b"", mark)))
+        make(a, "whole", 5)
+        half = {"location": f"file://{file}"}
+        for path in ("/collections/whole", "/collections/whole/shards/0"):
+            status, answer = a.call("PUT", f"{path}/snapshots/recover", half)
+            assert status == 409 and "before init_from had copied" in answer["status"]["error"]
+        assert count(a, "whole") == 5
+        a.ok("PUT", "/collections/rest/snapshots/recover", half)
+        assert "saved before" in expect(a, "yellow", "unfinished_copy")["unfinished_copy"]["cause"]
+        a.ok("POST", "/v1/snapshots")
+        restore(a)
+        assert count(a, "rest") == 2
 
 
 def test_requests_that_keep_failing_and_their_provider_are_listed(tmp_path: Path) -> None:

@@ -196,7 +196,10 @@ def test_lost_and_damaged_objects_are_named_and_a_backup_mends_them(tmp_path):
         server.ok("DELETE", f"/v1/snapshots/{first['name']}")
         server.ok("POST", "/v1/snapshots")  # It reads all objects that the removal has left.
         assert sleeping(server) == {"damaged": 5, "lost": 5}
+        sound = damaged.read_bytes()
         damaged.write_bytes(b"other bytes")
+        twin, = store.glob(f"parts/*/{damaged.suffix[1:]}")  # It would repair the snapshot.
+        twin.unlink()
         for path in store.glob("sleeping/*.json"):
             if path.name[:16] != damaged.name[:16]:
                 path.unlink()
@@ -207,7 +210,8 @@ def test_lost_and_damaged_objects_are_named_and_a_backup_mends_them(tmp_path):
         assert {c["status"] for c in told["collections"]} == {"red"}
         assert told["backups"][0]["state"] == "failed"
         make(server, "sound")
-        made = server.ok("POST", "/v1/snapshots")
+        twin.write_bytes(sound)
+        made = server.ok("POST", "/v1/snapshots", {"partial": True})
         assert [(m["name"], bool(m["kept"])) for m in made["missing"]] == [("lost", True)]
         assert sorted(made["collections"]) == ["damaged", "lost", "sound"]
         server.ok("POST", "/v1/snapshots/latest/restore")

@@ -9,10 +9,16 @@
 static const char *state_of(struct json_value backup)
 {
     if (!json_is_true(backup, "whole")) {
-        return "  (not whole)";
+        return "  (unfinished)";
+    }
+    if (json_has_string(backup, "state", "damaged")) {
+        return "  (damaged)";
     }
     if (json_is_true(backup, "detached")) {
         return "  (detached)";
+    }
+    if (cli_len(backup, "missing") > 0) {
+        return json_is_true(backup, "latest") ? "  (partial, latest)" : "  (partial)";
     }
     return json_is_true(backup, "latest") ? "  (latest)" : "";
 }
@@ -29,9 +35,9 @@ static void put_backup(struct cli_table *t, struct json_value backup)
 
 static void put_sleeper(struct cli_table *t, struct json_value copy)
 {
-    TABLE_PUT(
-        t, copy, "{name|?}", "{bytes:size}",
-        "{collection|?} ({state|?}; {points:n} points of {slept|?}[{own}|; cluster {cluster|?}])");
+    TABLE_PUT(t, copy, "{name|?}", "{bytes:size}",
+              "{collection|?} ({state|?}[{damaged}, damaged]; {points:n} points of "
+              "{slept|?}[{own}|; cluster {cluster|?}])");
 }
 
 /* Returns how many collections the backup could not save, and tells of each unless it is quiet. */
@@ -46,7 +52,7 @@ static size_t note_missing(struct json_value backup, bool is_quiet)
     return cli_len(backup, "missing");
 }
 
-/* A script must not take an incomplete backup for a good one, so the command then fails. */
+/* An earlier server makes a partial backup unasked. A script must not take that for a good one. */
 static int create(struct cli *cli)
 {
     SCOPED(cli_reply_release) struct cli_reply reply = { 0 };
@@ -64,7 +70,7 @@ static int create(struct cli *cli)
     CLI_EACH (other, reply.result, "other_stores") {
         missing += note_missing(other, cli_wants_json(cli));
     }
-    return missing > 0 ? CLI_FAILED : CLI_OK;
+    return missing > 0 && !config_bool(cli->options, "partial") ? CLI_FAILED : CLI_OK;
 }
 
 /* Scripts expect `list --json` to be the array of backups, so `sleeping` has the other array. */
@@ -89,6 +95,22 @@ static int list(struct cli *cli)
         (void)note_missing(backup, !has_backups);
     }
     return CLI_OK;
+}
+
+static int verify(struct cli *cli)
+{
+    SCOPED(cli_reply_release) struct cli_reply reply = { 0 };
+    CLI_TRY(cli_send(cli, &reply));
+    if (cli_wants_json(cli)) {
+        CLI_TRY(cli_print_json(reply.result));
+    } else {
+        cli_print(reply.result, "read {parts:n} part{parts:s} ({bytes:size}), and sent "
+                                "{repaired:n} again[{sound}; all is sound]\n");
+        cli_print_each(reply.result, "damaged",
+                       "damaged: [{collection}|aliases and tenants] in {backup|?}: {reason|?}\n");
+        cli_print_each(reply.result, "faults", "fault: {}\n");
+    }
+    return json_is_true(reply.result, "sound") ? CLI_OK : CLI_FAILED;
 }
 
 static void put_count(double count, const char *one, const char *many, const char *behind)
@@ -134,10 +156,13 @@ static int restore(struct cli *cli)
 
 static const struct cli_form forms[] = {
     { "snapshot create [NAME]", "backs up a collection, or all, to the server's backup store",
-      .run = create, .route = "POST /v1/snapshots", .body = CLI_BODY({ "collection", .word = 2 }) },
+      .run = create, .route = "POST /v1/snapshots",
+      .body = CLI_BODY({ "collection", .word = 2 }, { "partial", .option = "partial" }) },
     { "snapshot list", "lists the backups, and the collections that sleep in the store",
       .run = list },
     { "snapshot sleeping", "lists only the sleeping collections", .run = list },
+    { "snapshot verify", "reads all backups and sleeping collections back, and repairs them",
+      .run = verify, .route = "POST /v1/snapshots/verify" },
     { "snapshot restore ID [NAME]", "restores a collection, or all", .run = restore,
       .route = "POST /v1/snapshots/{snapshot}/restore",
       .body = CLI_BODY({ "collection", .word = 3 }) },
@@ -147,14 +172,15 @@ static const struct cli_form forms[] = {
     { "snapshot delete ID", "deletes a backup", .route = "DELETE /v1/snapshots/{snapshot}",
       .body = CLI_BODY({ 0 }), .done = "deleted %s", .ignores_json = true },
     { "snapshot adopt", "takes over a store that has another cluster's backups, and makes a backup",
-      .run = create, .route = "POST /v1/snapshots", .body = CLI_BODY({ "adopt", .json = "true" }) },
+      .run = create, .route = "POST /v1/snapshots",
+      .body = CLI_BODY({ "adopt", .json = "true" }, { "partial", .option = "partial" }) },
     { 0 },
 };
 
 const struct cli_command cli_snapshot_command = {
     .name = "snapshot",
     .forms = { forms },
-    .usage = "snapshot create [NAME] | list | sleeping | restore ID [NAME] | restore-tenants ID | "
-             "delete ID | adopt",
+    .usage = "snapshot create [NAME] | list | sleeping | verify | restore ID [NAME] | "
+             "restore-tenants ID | delete ID | adopt",
     .timeout_ms = 3600000,
 };

@@ -32,8 +32,21 @@ static const struct json_key missing_keys[] = {
 static const struct json_type missing_type = { JSON_OBJECT_TYPE(struct missing_collection,
                                                                 missing_keys) };
 
+enum summary_state { SUMMARY_COMPLETE, SUMMARY_PARTIAL, SUMMARY_DAMAGED, SUMMARY_UNFINISHED };
+static const char *const summary_states[] = { "complete", "partial", "damaged", "unfinished",
+                                              NULL };
+static const struct json_type summary_state_type = {
+    JSON_WORD_TYPE(summary_states),
+    .description = "`partial`: it could not save the collections in `missing`. `damaged`: the "
+                   "store has lost some of it. `unfinished`: it is being made or was interrupted, "
+                   "and cannot be restored."
+};
+
 struct backup_summary {
     struct backup of;
+    enum summary_state state;
+    const char **damaged;
+    size_t damaged_len;
     char cluster[17]; /* in hexadecimal; empty: not known */
     const char **collections;
     size_t collections_len;
@@ -47,8 +60,9 @@ static const struct json_key summary_keys[] = {
       .description = "When it was made." },
     { JSON_FIELD("scheduled", struct backup_summary, of.is_scheduled),
       .description = "Whether the schedule made it." },
+    { JSON_FIELD_AS("state", struct backup_summary, state, summary_state_type) },
     { JSON_FIELD("whole", struct backup_summary, of.is_whole),
-      .description = "`false` while it is being made, or if it was aborted." },
+      .description = "`false` if its state is `unfinished`." },
     { JSON_FIELD("latest", struct backup_summary, of.is_latest),
       .description = "Whether the name `latest` refers to it." },
     { JSON_FIELD("detached", struct backup_summary, of.is_detached),
@@ -60,6 +74,8 @@ static const struct json_key summary_keys[] = {
       .description = "The names of its collections." },
     { JSON_FIELD_LIST("missing", struct backup_summary, missing, of.gaps_len, missing_type),
       .description = "The collections that it could not save." },
+    { JSON_FIELD_LIST("damaged", struct backup_summary, damaged, damaged_len, json_str_type),
+      .description = "The collections that cannot be restored from it." },
     { JSON_FIELD("zone", struct backup_summary, of.zone), .if_empty = JSON_LEFT_OUT,
       .description = "The zone of its store, if that has one." },
     { JSON_FIELD("aliases", struct backup_summary, of.aliases),
@@ -80,9 +96,14 @@ static enum shoal_err summarise(struct arena *arena, struct backup_summary *s)
     const struct backup *b = &s->of;
     s->collections = (const char **)arena_array(arena, b->collections_len, sizeof(char *));
     s->missing = arena_array(arena, b->gaps_len, sizeof(*s->missing));
-    if (s->collections == NULL || s->missing == NULL) {
+    s->damaged = (const char **)arena_array(arena, b->collections_len, sizeof(char *));
+    if (s->collections == NULL || s->missing == NULL || s->damaged == NULL) {
         return SHOAL_ENOMEM;
     }
+    s->state = !b->is_whole      ? SUMMARY_UNFINISHED
+               : b->is_damaged   ? SUMMARY_DAMAGED
+               : b->gaps_len > 0 ? SUMMARY_PARTIAL
+                                 : SUMMARY_COMPLETE;
     for (size_t i = 0; i < b->gaps_len; i++) {
         const struct backup_collection *kept = backup_find(b, slice_from_str(b->gaps[i].name));
         s->missing[i].gap = b->gaps[i];
@@ -91,6 +112,9 @@ static enum shoal_err summarise(struct arena *arena, struct backup_summary *s)
     for (size_t i = 0; i < b->collections_len; i++) {
         if (b->collections[i].bytes > 0 || !b->is_whole) {
             s->collections[s->collections_len++] = b->collections[i].name;
+        }
+        if (b->collections[i].is_damaged) {
+            s->damaged[s->damaged_len++] = b->collections[i].name;
         }
         s->bytes += b->collections[i].bytes;
     }
@@ -120,6 +144,8 @@ static const struct json_key copy_keys[] = {
       .description = "The name by which it is restored or deleted, as a backup is." },
     { JSON_FIELD("collection", struct copy_summary, of.name), .description = "Its collection." },
     { JSON_FIELD_AS("state", struct copy_summary, of.state, copy_state_type) },
+    { JSON_FIELD("damaged", struct copy_summary, of.is_damaged),
+      .description = "Whether the store has lost some of it." },
     { JSON_FIELD_AS("slept", struct copy_summary, slept_s, json_time_type),
       .description = "When the collection was put to sleep." },
     { JSON_FIELD("points", struct copy_summary, of.points),
@@ -158,7 +184,7 @@ static void summarise_copy(const struct sleep_copy *copy, uint64_t cluster, stru
     *s = (struct copy_summary){ .of = *copy,
                                 .slept_s = copy->slept_ms / 1000,
                                 .is_own = copy->cluster == cluster };
-    (void)snprintf(s->name, sizeof(s->name), SLEEP_COPY_PREFIX "%016" PRIx64, copy->object);
+    backups_name_copy(copy->object, s->name);
     (void)snprintf(s->cluster, sizeof(s->cluster), "%016" PRIx64, copy->cluster);
 }
 
@@ -204,6 +230,9 @@ static const struct json_key create_keys[] = {
       .description = "The only collection to back up; by default all." },
     { JSON_FIELD_OPT("adopt", struct backup_request, adopts),
       .description = "With `true`, this cluster first becomes the owner of the store." },
+    { JSON_FIELD_OPT("partial", struct backup_request, is_partial),
+      .description = "With `true`, a backup of all goes on without the collections that it cannot "
+                     "save, and names them in `missing`. By default it fails." },
 };
 static const struct json_type create_type = {
     JSON_OBJECT_TYPE(struct backup_request, create_keys), .manner = JSON_OF_SETTINGS,
@@ -235,7 +264,6 @@ static enum shoal_err create_backup(struct call *call, const void *request, void
     struct backup_request in = *(const struct backup_request *)request;
     struct created_backup *out = reply;
     struct made_backups made;
-    struct name_list missing = { .count = 0 };
     in.deadline_ns = call_patient_deadline(call);
     TRY(backups_create(call->service->config.backups, &in, call->arena, &made, &call->why));
     for (size_t i = 0; i < made.len; i++) {
@@ -245,14 +273,9 @@ static enum shoal_err create_backup(struct call *call, const void *request, void
         if (summary->of.is_detached) {
             out->note = "the backup is detached: " BACKUP_DETACHED_ADVICE;
         }
-        for (size_t k = 0; k < summary->of.gaps_len; k++) {
-            name_list_add(&missing, summary->of.gaps[k].name);
-        }
     }
     out->sent_bytes = made.sent;
-    return missing.count == 0 ? SHOAL_OK
-                              : call_warn(call, "the backup could not save %s%s", missing.text,
-                                          missing.count > missing.shown ? " and others" : "");
+    return SHOAL_OK;
 }
 
 const struct handler create_backup_handler = {
@@ -262,6 +285,49 @@ const struct handler create_backup_handler = {
     .reply = &created_type,
     .precondition = has_backups,
     .run = create_backup,
+};
+
+/* --- verify ----------------------------------------------------------------------------------- */
+
+static const struct json_key loss_keys[] = {
+    { JSON_FIELD("backup", struct backup_loss, backup),
+      .description = "The name of a backup, or of a sleeping snapshot." },
+    { JSON_FIELD("collection", struct backup_loss, collection), .if_empty = JSON_AS_NULL,
+      .description = "Its damaged collection; `null` for its aliases and tenants." },
+    { JSON_FIELD("reason", struct backup_loss, reason), .description = "What is wrong." },
+};
+static const struct json_type loss_type = { JSON_OBJECT_TYPE(struct backup_loss, loss_keys) };
+
+static const struct json_key verified_keys[] = {
+    { JSON_FIELD("sound", struct verify_report, is_sound),
+      .description = "Whether `damaged` and `faults` are empty." },
+    { JSON_FIELD("parts", struct verify_report, parts),
+      .description = "How many parts were read back." },
+    { JSON_FIELD("bytes", struct verify_report, bytes), .description = "Their size." },
+    { JSON_FIELD("repaired", struct verify_report, repaired),
+      .description = "How many bad parts were sent again." },
+    { JSON_FIELD_LIST("damaged", struct verify_report, losses, losses_len, loss_type),
+      .description = "What still cannot be restored." },
+    { JSON_FIELD_LIST("faults", struct verify_report, faults, faults_len, json_str_type),
+      .description = "What else is wrong, such as a lifecycle rule, or collections that this "
+                     "gateway may not read." },
+};
+static const struct json_type verified_type = {
+    .name = "VerifyReport", JSON_OBJECT_TYPE(struct verify_report, verified_keys)
+};
+
+static enum shoal_err verify_backups(struct call *call, const void *request, void *reply)
+{
+    (void)request;
+    return backups_verify(call->service->config.backups, call_patient_deadline(call), call->arena,
+                          reply, &call->why);
+}
+
+const struct handler verify_backups_handler = {
+    .summary = "Reads all backups and sleeping snapshots back, and sends bad parts again.",
+    .reply = &verified_type,
+    .precondition = has_backups,
+    .run = verify_backups,
 };
 
 /* --- restore and delete ----------------------------------------------------------------------- */

@@ -172,7 +172,7 @@ static void list_stores(struct call *call, struct slice collection, bool are_nod
         const struct sleep_copy *copy = &all.copies[i];
         const struct catalog_map *m = call_map(call);
         char name[BACKUP_NAME_MAX];
-        (void)snprintf(name, sizeof(name), SLEEP_COPY_PREFIX "%016" PRIx64, copy->object);
+        backups_name_copy(copy->object, name);
         const bool is_clean = are_nodes_clean && copy->cluster == cluster && m != NULL &&
                               sleep_sync_is_held(m, copy);
         if (!is_clean && (collection.len == 0 || slice_is(collection, copy->name))) {

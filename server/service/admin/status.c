@@ -50,8 +50,14 @@ static const struct json_type backup_state_type = {
     JSON_WORD_TYPE(backup_state_words),
     .description = "The worst state that applies. `none`: there is no backup yet. `incomplete`: a "
                    "collection is not saved. `late`: the schedule is overdue. `failed`: the store "
-                   "or the last backup has failed. `warning`: anything else that `trouble` reports."
+                   "or the last backup has failed, or something in the store is damaged. "
+                   "`warning`: anything else that `trouble` reports."
 };
+
+static bool has_check(const void *status)
+{
+    return ((const struct backup_status *)status)->checked_s > 0;
+}
 
 static const struct json_key backup_keys[] = {
     { JSON_FIELD("store", struct backup_status, store), .if_empty = JSON_LEFT_OUT,
@@ -65,6 +71,11 @@ static const struct json_key backup_keys[] = {
       .if_empty = JSON_LEFT_OUT,
       .description = "When the last full backup began. While a gateway in another zone has yet to "
                      "add a collection, it is the time of that collection's last copy." },
+    { JSON_FIELD_AS("oldest_check", struct backup_status, checked_s, json_time_type),
+      .if_empty = JSON_LEFT_OUT,
+      .description = "Every part in the store was read back or written at this time or later." },
+    { JSON_FIELD("check_age_s", struct backup_status, check_age_s), .if_empty = JSON_LEFT_OUT,
+      .is_there = has_check, .description = "The age of that check in seconds." },
     { JSON_FIELD("late", struct backup_status, is_late),
       .description = "Whether a scheduled backup is overdue." },
     { JSON_FIELD_LIST("missing", struct backup_status, missing, missing_len, json_str_type),
