@@ -21,7 +21,7 @@ struct backup_job {
     struct backup *backup;
     uint64_t sent;
     bool is_partial;        /* It goes on without a collection that cannot be saved. */
-    bool is_store_at_fault; /* for the last collection's failure */
+    bool is_store_at_fault; /* for the last failure */
     unsigned refusals;      /* by the store, since a collection was last saved */
     struct errbuf refusal;  /* the last of them */
 };
@@ -332,6 +332,7 @@ static enum shoal_err save_from(struct backup_job *job, size_t from, struct errb
 {
     struct backup *backup = job->backup;
     enum shoal_err rc = backup_index_save(&job->work->index, job->work->store, why);
+    job->is_store_at_fault = rc != SHOAL_OK;
     for (size_t i = from; i < backup->collections_len && rc == SHOAL_OK; i++) {
         const char *name = backup->collections[i].name;
         struct errbuf cause = { 0 };

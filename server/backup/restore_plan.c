@@ -213,9 +213,9 @@ static enum shoal_err from_backup(const struct run *r, struct restore_item *item
         return SHOAL_EDENIED; /* No byte of it is to come here. */
     }
     backup_object(source->backup, (size_t)(item->saved - source->backup->collections), object);
-    enum shoal_err rc = backup_store_blame(store, object,
-                                           backup_parts_load(store, object, &parts, why), why);
-    rc = rc != SHOAL_OK ? rc : recover(r, item, &parts, store, why);
+    const enum shoal_err loaded = backup_store_blame(
+        store, object, backup_parts_load(store, object, &parts, why), why);
+    const enum shoal_err rc = loaded == SHOAL_OK ? recover(r, item, &parts, store, why) : loaded;
     TRY(rc == SHOAL_ECORRUPT ? note_damage(r, &source->work, &parts) : SHOAL_OK);
     return rc;
 }

@@ -305,7 +305,11 @@ static enum shoal_err s3_put(struct backup_store *base, const char *name, struct
     struct s3_request r = {
         .method = "PUT", .name = name, .body = bytes, .field = was_missed ? "if-none-match:*" : NULL
     };
-    return ask(s, &r, why);
+    const enum shoal_err rc = ask(s, &r, why);
+    if (was_missed && rc != SHOAL_OK) { /* The next write keeps the condition too. */
+        atomic_store(&s->index_missed_ns, atomic_load(&s->index_ready_ns));
+    }
+    return rc;
 }
 
 /* S3 may answer 200 for a copy that has failed. The caller reads the object back. */

@@ -4,7 +4,7 @@ import json
 import os
 import pathlib
 import random
-import tarfile
+import subprocess
 
 import pytest
 from s3 import Bucket
@@ -196,8 +196,8 @@ def test_a_backup_reads_a_bounded_share_of_what_was_checked_longest_ago(tmp_path
         parts = {path for path in bucket.objects if "/parts/" in path}
         oldest = health(server)[0]["oldest_check"]
         reads = []
-        bucket.fail = lambda method, path: method == "GET" and "/parts/" in path and reads.append(
-            path)
+        bucket.fail = lambda method, path: (
+            method == "GET" and "/parts/" in path and reads.append(path))
         make(server, "a-later", 1)
         back_up(server)
         assert 15 << 20 < sum(len(bucket.objects[path]) for path in reads) < 17 << 20
@@ -301,8 +301,7 @@ def test_a_locked_bucket_takes_backups_repairs_and_removals(tmp_path):
 
 @pytest.mark.parametrize("archive", EARLIER, ids=lambda path: f"{path.parent.name}-{path.name[:7]}")
 def test_the_store_of_an_earlier_release_is_verified(archive, tmp_path, store):
-    with tarfile.open(archive) as tar:
-        tar.extractall(tmp_path, [m for m in tar if m.name.startswith("store")], filter="tar")
+    subprocess.run(["tar", "-xf", archive, "--no-same-owner", "-C", tmp_path, "store"], check=True)
     parts = [*store.glob("parts/*/*"), *store.glob("sleeping/*." + "?" * 64)]
     with Shoald(tmp_path / "a", args=["--backup-to", store]) as server:
         report = verify(server)

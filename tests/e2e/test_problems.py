@@ -234,8 +234,8 @@ def test_half_a_copy_of_an_earlier_release_opens_but_replaces_nothing(tmp_path: 
     name = "c" * len(mark)  # The mark takes its bytes, so the manifest keeps its length.
     with Shoald(tmp_path / "a") as a:
         make(a, name + "c", 2)
-        file = a.data / "snapshots" / f"{name}c" / a.ok("POST", f"/collections/{name}c/snapshots")[
-            "name"]
+        taken = a.ok("POST", f"/collections/{name}c/snapshots")
+        file = a.data / "snapshots" / f"{name}c" / taken["name"]
         head = b'"name":"%bc","settings":{%b'
         assert head % (name.encode(), b"") in file.read_bytes()
         file.write_bytes(file.read_bytes().replace(head % (name.encode(), b""), head % (b"", mark)))
