@@ -335,9 +335,21 @@ void account__tell_uses(const struct account *account, uint64_t now_ns, struct l
         out[i].source = LIMIT_FROM_LIMITER;
         out[i].rule = *rule;
         out[i].remaining = status.remaining;
-        out[i].reset_after_ms = status.reset_after_ms;
+        out[i].reset_after_ms = a.algorithm->is_held ? 0 : status.reset_after_ms;
         state += state_bytes(rule, account->is_leased);
     }
+}
+
+bool account__has_usage(const struct account *account, uint64_t now_ns)
+{
+    for (size_t i = 0; i < account->rules_len; i++) {
+        const struct limit_rule *rule = &account->rules[i];
+        const struct limit_algorithm *algorithm = account__algorithm(account, rule);
+        if (algorithm->used(rule, account__state(account, i), now_ns) > 0) {
+            return true;
+        }
+    }
+    return false;
 }
 
 uint64_t account__full_at_ns(const struct account *account)

@@ -49,6 +49,8 @@ void account__begin(const struct account *account, size_t gateways);
 /* What each rule has left: fills `remaining`, `reset_after_ms`, `part` and `rule` of `out`, which
  * has room for all rules. */
 void account__tell_uses(const struct account *account, uint64_t now_ns, struct limit_use *out);
+/* Returns whether a rule counts something that this process has used. */
+bool account__has_usage(const struct account *account, uint64_t now_ns);
 /* From here on the account is as good as one that is all zero. */
 uint64_t account__full_at_ns(const struct account *account);
 

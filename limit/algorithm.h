@@ -14,6 +14,13 @@
 /* No instant. One that lies beyond what 64 bits hold counts as the last before it. */
 #define LIMIT_AT_NEVER UINT64_MAX
 
+/* What a state takes over from the other rules of its name (rule_change.h). */
+struct limit_count {
+    uint64_t used;       /* in this process; of what is held: under the other rules */
+    uint64_t unreported; /* the part of it that the owner or the ledger has yet to hear of */
+    uint64_t since_ns;   /* the beginning of the rule's window */
+};
+
 struct limit_algorithm {
     const char *name; /* in rules' text */
     bool is_held;     /* nothing comes back but what is given back, all of it, once */
@@ -49,6 +56,20 @@ struct limit_algorithm {
     uint64_t (*renews_at_ns)(const struct limit_rule *rule, const void *state);
     /* How long whoever takes something now has to wait before it begins; NULL: never. */
     uint64_t (*wait_ns)(const struct limit_rule *rule, const void *state, uint64_t now_ns);
+
+    /* The rest serves changes of rules (rule_change.h). */
+
+    /* Returns what this process has used and the rule still counts, with debts. Of what is held,
+     * that leaves out what set_count has added. */
+    uint64_t (*used)(const struct limit_rule *rule, const void *state, uint64_t now_ns);
+    /* Replaces the count. Those that have `wants` or `is_held` have it, and no others. */
+    void (*set_count)(const struct limit_rule *rule, void *state, const struct limit_count *count,
+                      uint64_t now_ns);
+    /* Replaces the state by that of a rule with another quota. NULL: used() says all of it. */
+    void (*copy)(const struct limit_rule *rule, void *state, const struct limit_rule *from,
+                 const void *from_state);
+    /* Notes that the rule has gone out of force, or has come into force. May be NULL. */
+    void (*set_retired)(void *state, bool is_retired, uint64_t now_ns);
 };
 
 /* --- for all of them --- */
@@ -121,7 +142,7 @@ extern const struct limit_algorithm limit_holds;
 /* --- calendar.c --- */
 
 /* Of the windows "day" and "month", which have no other. Bound: quota in each of them, over all
- * processes and whatever restarts (ledger.h). Memory: 128 bytes. */
+ * processes and whatever restarts (ledger.h). Memory: 192 bytes. */
 extern const struct limit_algorithm limit_calendar;
 
 /* The algorithm of that name that a rule may choose, or NULL. */

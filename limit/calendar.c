@@ -4,14 +4,23 @@
 #include <string.h>
 
 #define DAY_S UINT64_C(86400)
-/* Of a quota, borrowed at once. */
+/* A portion serves so many requests, or is this part of what the process has used if that is more.
+ * So a process that dies with one loses little beside the usage, however far the quota is lowered.
+ */
+#define PORTION_REQUESTS 16
+#define PORTION_OF_USED 4
+/* A portion is at most this part of the quota. */
 #define PORTIONS 100
 /* Another portion is asked for when less than this part of one is left. */
 #define LOW_PART 4
 /* After no answer, before the ledger is asked again. */
 #define AWAY_NS NS_PER_S
-/* After the ledger had nothing left: others may give something back. */
+/* After the ledger had nothing left, others may give something back: soon if the rule has just
+ * changed. The pause doubles with each refusal. */
+#define NONE_FIRST_NS (NS_PER_S / 4)
 #define NONE_NS (60 * NS_PER_S)
+/* A retired state keeps so long what it has borrowed for a request in progress. */
+#define RETIRED_IDLE_NS NS_PER_S
 /* Without any use and with nothing borrowed a state may be forgotten. */
 #define FORGET_NS (5 * NS_PER_S)
 /* An estimate that is not settled within this time is taken to be the cost. */
@@ -34,8 +43,16 @@ struct calendar {
     uint64_t last_ns;   /* of any use */
     uint64_t estimated; /* taken by requests under way, which may give it back */
     uint64_t estimated_until_ns;
+    uint64_t none_for_ns; /* the last pause */
+    uint64_t used;        /* by this process, in this period */
+    uint64_t largest;     /* of the amounts that were asked for */
+    uint64_t unreported;  /* of `used`: inherited from other rules */
+    uint64_t in_force_ns; /* when the rule last replaced another; 0: it never has */
+    uint64_t refunded;    /* of what was taken before then, and not told */
     bool some;
     bool is_asked;
+    bool is_retired;
+    bool is_outdated; /* The rule has just come into force, so the ledger is asked in any case. */
 };
 
 /* --- periods ---------------------------------------------------------------------------------- */
@@ -67,6 +84,13 @@ uint64_t calendar_end_s(const struct limit_rule *rule, uint64_t now_s)
 {
     const uint64_t day = now_s / DAY_S;
     return (rule->window_s == LIMIT_MONTH_S ? next_month(day) : day + 1) * DAY_S;
+}
+
+uint64_t calendar_begin_s(const struct limit_rule *rule, uint64_t now_s)
+{
+    /* No period is longer than the rule's window, so the second before this is in an earlier one. */
+    const uint64_t before_s = limit__less(calendar_end_s(rule, now_s), rule->window_s);
+    return before_s == 0 ? 0 : calendar_end_s(rule, before_s - 1);
 }
 
 /* --- the algorithm ---------------------------------------------------------------------------- */
@@ -134,21 +158,40 @@ static void calendar_take(const struct limit_rule *rule, void *state, uint64_t a
 {
     struct calendar *c = state;
     (void)rule;
+    amount = limit__least(amount, LIMIT_AMOUNT_MAX);
     owe(c, amount);
+    c->used += amount;
+    c->largest = limit__most(c->largest, amount);
     c->last_ns = now_ns;
+}
+
+/* Returns whether the state counts the present period, also before the ledger's first answer. */
+static bool is_counting(const struct limit_rule *rule, const struct calendar *c, uint64_t now_ns)
+{
+    return c->ends_ns != 0
+               ? !is_over(c, now_ns)
+               : c->begins_ns != 0 && now_ns < c->begins_ns + rule->window_s * NS_PER_S;
 }
 
 static void calendar_give(const struct limit_rule *rule, void *state, uint64_t amount,
                           uint64_t taken_ns, uint64_t now_ns)
 {
     struct calendar *c = state;
-    if (is_over(c, now_ns) || taken_ns < c->begins_ns) {
+    if (!is_counting(rule, c, now_ns) || taken_ns < c->begins_ns) {
+        return;
+    }
+    c->used = limit__less(c->used, amount);
+    const uint64_t unreported = limit__least(amount, c->unreported);
+    c->unreported -= unreported;
+    amount -= unreported;
+    if (taken_ns < c->in_force_ns) { /* A lowered quota may have no room for it. */
+        c->refunded += limit__least(amount, LIMIT_AMOUNT_MAX);
         return;
     }
     const uint64_t owed = limit__least(amount, c->owed);
     c->owed -= owed;
     c->held = limit__least(c->held + limit__least(amount - owed, rule->quota), rule->quota);
-    c->last_ns = now_ns;
+    c->last_ns = c->is_retired ? c->last_ns : now_ns;
 }
 
 static void calendar_estimate(void *state, uint64_t amount, bool is_settled, uint64_t now_ns)
@@ -163,11 +206,17 @@ static void calendar_estimate(void *state, uint64_t amount, bool is_settled, uin
     c->estimated_until_ns = now_ns + ESTIMATE_NS;
 }
 
+bool calendar_is_reporting(const void *state)
+{
+    const struct calendar *c = state;
+    return c->is_asked || c->is_outdated || c->owed > 0 || c->unreported > 0 || c->refunded > 0;
+}
+
 static uint64_t calendar_full_at_ns(const struct limit_rule *rule, const void *state)
 {
     const struct calendar *c = state;
     (void)rule;
-    if (c->is_asked || c->held > 0 || c->owed > 0) {
+    if (c->held > 0 || calendar_is_reporting(c)) {
         return LIMIT_AT_NEVER; /* it has something to tell first */
     }
     return c->last_ns == 0 ? 0 : limit__most(c->last_ns + FORGET_NS, c->none_before_ns);
@@ -184,6 +233,7 @@ static bool calendar_wants(const struct limit_rule *rule, void *state, uint64_t 
     }
     c->need = limit__most(c->need, amount);
     c->need_of_all = limit__least(c->need_of_all + amount, rule->quota);
+    c->largest = limit__most(c->largest, amount);
     c->some = cost->least > 0;
     c->last_ns = now_ns;
     return true;
@@ -192,7 +242,8 @@ static bool calendar_wants(const struct limit_rule *rule, void *state, uint64_t 
 static uint64_t calendar_told(const struct limit_rule *rule, const void *state, uint64_t now_ns)
 {
     const struct calendar *c = state;
-    return is_over(c, now_ns) ? rule->quota : limit__least(c->held + c->left, rule->quota);
+    const bool is_known = !is_over(c, now_ns) && now_ns < calendar_full_at_ns(rule, c);
+    return is_known ? limit__least(c->held + c->left, rule->quota) : rule->quota;
 }
 
 static uint64_t calendar_renews_at_ns(const struct limit_rule *rule, const void *state)
@@ -200,6 +251,35 @@ static uint64_t calendar_renews_at_ns(const struct limit_rule *rule, const void 
     const struct calendar *c = state;
     (void)rule;
     return c->ends_ns;
+}
+
+static uint64_t calendar_used(const struct limit_rule *rule, const void *state, uint64_t now_ns)
+{
+    const struct calendar *c = state;
+    return is_counting(rule, c, now_ns) ? c->used : 0;
+}
+
+static void calendar_set_count(const struct limit_rule *rule, void *state,
+                               const struct limit_count *count, uint64_t now_ns)
+{
+    struct calendar *c = state;
+    if (!c->is_asked && !is_counting(rule, c, now_ns)) {
+        *c = (struct calendar){ .is_retired = c->is_retired, .is_outdated = c->is_outdated };
+    }
+    c->begins_ns = limit__most(count->since_ns, 1);
+    c->used = count->used;
+    c->unreported = limit__least(c->unreported + count->unreported, count->used);
+}
+
+static void calendar_set_retired(void *state, bool is_retired, uint64_t now_ns)
+{
+    struct calendar *c = state;
+    c->in_force_ns = is_retired ? c->in_force_ns : now_ns;
+    c->is_retired = is_retired;
+    c->is_outdated = !is_retired;
+    c->none_before_ns = 0;
+    c->none_for_ns = 0;
+    c->last_ns = 0; /* It is idle, and so returns its portion. */
 }
 
 const struct limit_algorithm limit_calendar = {
@@ -215,20 +295,24 @@ const struct limit_algorithm limit_calendar = {
     .wants = calendar_wants,
     .told = calendar_told,
     .renews_at_ns = calendar_renews_at_ns,
+    .used = calendar_used,
+    .set_count = calendar_set_count,
+    .set_retired = calendar_set_retired,
 };
 
 /* --- the ledger ------------------------------------------------------------------------------- */
 
-static uint64_t portion_of(const struct limit_rule *rule)
+static uint64_t portion_of(const struct limit_rule *rule, const struct calendar *c)
 {
-    return limit__most(rule->quota / PORTIONS, 1);
+    const uint64_t by_use = limit__most(PORTION_REQUESTS * c->largest, c->used / PORTION_OF_USED);
+    return c->is_retired ? 1 : limit__most(limit__least(by_use, rule->quota / PORTIONS), 1);
 }
 
 /* Whether the next requests are likely to need more. Nothing is borrowed in advance of a quota so
  * small that a portion is a single unit. */
 static bool is_low(const struct limit_rule *rule, const struct calendar *c, uint64_t now_ns)
 {
-    return c->held < portion_of(rule) / LOW_PART && c->left > 0 &&
+    return c->held < portion_of(rule, c) / LOW_PART && c->left > 0 && c->last_ns != 0 &&
            now_ns < c->last_ns + FORGET_NS && now_ns >= c->none_before_ns;
 }
 
@@ -236,14 +320,15 @@ static uint64_t wanted(const struct limit_rule *rule, const struct calendar *c, 
                        uint64_t now_ns)
 {
     if (c->need > 0) {
-        return all ? c->need_of_all : limit__most(c->need_of_all, portion_of(rule));
+        return all ? c->need_of_all : limit__most(c->need_of_all, portion_of(rule, c));
     }
-    return !all && is_low(rule, c, now_ns) ? portion_of(rule) : 0;
+    return !all && is_low(rule, c, now_ns) ? portion_of(rule, c) : 0;
 }
 
-static bool is_idle(const struct calendar *c, uint64_t now_ns)
+static uint64_t idle_at_ns(const struct calendar *c)
 {
-    return now_ns >= c->last_ns + LEDGER_IDLE_S * NS_PER_S;
+    const uint64_t idle_ns = c->is_retired ? RETIRED_IDLE_NS : LEDGER_IDLE_S * NS_PER_S;
+    return c->last_ns == 0 ? 0 : c->last_ns + idle_ns;
 }
 
 bool calendar_ask(const struct limit_rule *rule, void *state, uint64_t now_ns, uint64_t now_s,
@@ -254,29 +339,36 @@ bool calendar_ask(const struct limit_rule *rule, void *state, uint64_t now_ns, u
     if (c->is_asked) {
         return false;
     }
-    if (c->ends_s != ends_s) { /* what is left of a day ends with it */
-        *c = (struct calendar){ .ends_s = ends_s,
-                                .need = c->need,
+    const bool has_inherited = c->ends_s == 0 && is_counting(rule, c, now_ns);
+    if (c->ends_s != ends_s && !has_inherited) { /* what is left of a day ends with it */
+        *c = (struct calendar){ .need = c->need,
                                 .need_of_all = c->need_of_all,
+                                .largest = c->largest,
                                 .some = c->some,
+                                .is_retired = c->is_retired,
                                 .last_ns = c->last_ns };
     }
+    c->ends_s = ends_s;
+    const uint64_t unused = all || now_ns >= idle_at_ns(c) ? c->held : 0;
     *out = (struct ledger_ask){ .ends_s = ends_s,
                                 .quota = rule->quota,
-                                .back = all || is_idle(c, now_ns) ? c->held : 0,
-                                .owed = c->owed,
+                                .back = unused + c->refunded,
+                                .owed = c->owed + c->unreported,
                                 .need = c->need,
                                 .want = wanted(rule, c, all, now_ns),
                                 .some = c->some };
-    if (out->back == 0 && out->owed == 0 && out->want == 0) {
+    if (out->back == 0 && out->owed == 0 && out->want == 0 && !c->is_outdated) {
         return false;
     }
-    c->held -= out->back;
+    c->held -= unused;
+    c->refunded = 0;
     c->is_asked = true;
     c->asked_ns = now_ns;
     c->asked_need = c->need;
     c->asked_owed = c->owed;
     c->owed = 0;
+    c->unreported = 0; /* It may be most of a quota, so it is never sent twice. */
+    c->is_outdated = false;
     c->need = 0;
     c->need_of_all = 0;
     return true;
@@ -302,14 +394,15 @@ void calendar_answer(const struct limit_rule *rule, void *state, uint64_t ends_s
     c->left = grant->left;
     const bool is_short = grant->amount < c->asked_need;
     c->none_from = c->some && grant->amount == 0 ? 1 : c->asked_need;
-    c->none_before_ns = is_short ? limit__least(ends_ns, now_ns + NONE_NS) : 0;
+    c->none_for_ns = is_short ? limit__least(2 * c->none_for_ns + NONE_FIRST_NS, NONE_NS) : 0;
+    c->none_before_ns = is_short ? limit__least(ends_ns, now_ns + c->none_for_ns) : 0;
 }
 
 uint64_t calendar_asks_at_ns(const void *state)
 {
     const struct calendar *c = state;
-    if (c->need > 0 || c->owed > 0) {
+    if (c->need > 0 || calendar_is_reporting(c)) {
         return 0;
     }
-    return c->held > 0 ? c->last_ns + LEDGER_IDLE_S * NS_PER_S : LIMIT_AT_NEVER;
+    return c->held > 0 ? idle_at_ns(c) : LIMIT_AT_NEVER;
 }

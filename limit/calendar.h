@@ -15,6 +15,10 @@ void calendar_answer(const struct limit_rule *rule, void *state, uint64_t ends_s
                      const struct ledger_grant *grant, uint64_t ends_ns, uint64_t now_ns);
 /* When there may be something to ask, if nobody uses the state before; LIMIT_AT_NEVER. */
 uint64_t calendar_asks_at_ns(const void *state);
+/* Returns whether the ledger has yet to answer what the state has to say. */
+bool calendar_is_reporting(const void *state);
+/* The beginning of the rule's day or month at that time, both in seconds since 1970. */
+uint64_t calendar_begin_s(const struct limit_rule *rule, uint64_t now_s);
 /* The end of the rule's day or month at that time, both in seconds since 1970. */
 uint64_t calendar_end_s(const struct limit_rule *rule, uint64_t now_s);
 

@@ -8,6 +8,7 @@
 
 struct holds {
     uint64_t held;
+    uint64_t inherited; /* the part of it that requests under other rules hold */
 };
 
 static size_t holds_state_size(const struct limit_rule *rule)
@@ -59,6 +60,22 @@ static uint64_t holds_full_at_ns(const struct limit_rule *rule, const void *stat
     return h->held == 0 ? 0 : LIMIT_AT_NEVER;
 }
 
+static uint64_t holds_used(const struct limit_rule *rule, const void *state, uint64_t now_ns)
+{
+    const struct holds *h = state;
+    (void)rule;
+    (void)now_ns;
+    return h->held - h->inherited;
+}
+
+static void holds_set_count(const struct limit_rule *rule, void *state,
+                            const struct limit_count *count, uint64_t now_ns)
+{
+    struct holds *h = state;
+    h->held = holds_used(rule, state, now_ns) + count->used;
+    h->inherited = count->used;
+}
+
 const struct limit_algorithm limit_holds = {
     .name = "holds",
     .is_held = true,
@@ -68,4 +85,6 @@ const struct limit_algorithm limit_holds = {
     .give = holds_give,
     .left = holds_left,
     .full_at_ns = holds_full_at_ns,
+    .used = holds_used,
+    .set_count = holds_set_count,
 };

@@ -112,6 +112,8 @@ SHOAL_MUST_CHECK enum shoal_err lease_owner_answer(struct lease_owner *o,
                                                    const struct lease_ask *ask, uint64_t since_ns,
                                                    uint64_t now_ns, struct lease_reply *out);
 
+/* Makes the budgets of a deleted tenant full again, for the next one of its name. */
+void lease_owner_delete_tenant(struct lease_owner *o, struct slice name);
 /* Adds what names have used to the list (limit/uses.h). What is lent counts as used. */
 void lease_owner_uses(struct lease_owner *o, uint64_t now_ns, struct limit_uses *uses);
 

@@ -39,6 +39,8 @@ struct owned {
     uint64_t since_ns;
     uint64_t out;              /* sum of all that is lent */
     uint64_t starves_until_ns; /* of what is held: some gateway has none, and wants some */
+    uint64_t forgiven;         /* of debts, until forgiven_ns */
+    uint64_t forgiven_ns;
     struct lent *lent;
     size_t lent_len;
     size_t lent_cap;
@@ -96,14 +98,20 @@ static void owned_free(struct owned *b)
     mem_free(b);
 }
 
+static void erase(struct owned *b)
+{
+    b->out = 0;
+    b->lent_len = 0;
+    b->forgiven = 0;
+    memset(b->state, 0, b->rule.algorithm->state_size(&b->rule));
+}
+
 /* Whoever owned the bucket before may have lent some of it, until LEASE_MS after this process
  * became the owner, and used up the rest. Where the rule is exact, that is taken to be so. */
 static void begin(struct owned *b, uint64_t since_ns)
 {
     b->since_ns = since_ns;
-    b->out = 0;
-    b->lent_len = 0;
-    memset(b->state, 0, b->rule.algorithm->state_size(&b->rule));
+    erase(b);
     if (b->rule.is_exact && !b->rule.algorithm->is_held) {
         b->rule.algorithm->take(&b->rule, b->state, b->rule.burst, since_ns + LEASE_NS);
     }
@@ -202,14 +210,23 @@ static enum shoal_err make_room(struct lease_owner *o, const struct lease_ask *a
     return take_place(o, ask, claim);
 }
 
+/* The budgets of one name share a chain. A tenant can make up any number of rules for a guest. */
+static uint64_t chain_hash(const struct lease_owner *o, struct slice name,
+                           const struct limit_rule *guests_rule)
+{
+    const uint64_t hash = hash64_seeded(name.data, name.len, o->seed);
+    return guests_rule == NULL ? hash : limit__rule_hash(guests_rule, hash);
+}
+
 static enum shoal_err find(struct lease_owner *o, const struct lease_ask *ask, uint64_t since_ns,
                            uint64_t now_ns, struct owned **out)
 {
     const struct slice name = slice_make(ask->name, ask->name_len);
-    const uint64_t hash = limit__rule_hash(&ask->rule, hash64_seeded(name.data, name.len, o->seed));
+    const uint64_t hash = chain_hash(o, name, ask->kind == LIMIT_GUEST ? &ask->rule : NULL);
     for (struct owned *b = o->heads[hash % HEADS]; b != NULL; b = b->next) {
-        if (b->hash == hash && b->kind == ask->kind && limit__rule_equal(&b->rule, &ask->rule) &&
+        if (b->hash == hash && b->kind == ask->kind && limit__same_budget(&b->rule, &ask->rule) &&
             slice_equal(slice_make(b->name, b->name_len), name)) {
+            b->rule = ask->rule;
             *out = b;
             return SHOAL_OK;
         }
@@ -260,6 +277,27 @@ static bool end_lease(struct owned *b, uint64_t id, struct lent *out)
     return true;
 }
 
+/* A bucket forgives a large debt, such as the usage under a higher quota. */
+static void debit(struct owned *b, uint64_t amount, uint64_t now_ns)
+{
+    const struct limit_algorithm *algorithm = b->rule.algorithm;
+    const uint64_t due = algorithm->used(&b->rule, b->state, now_ns) + amount;
+    algorithm->take(&b->rule, b->state, amount, now_ns);
+    const uint64_t cut = limit__less(due, algorithm->used(&b->rule, b->state, now_ns));
+    if (cut > 0) {
+        b->forgiven = limit__least(b->forgiven + cut, LIMIT_AMOUNT_MAX);
+        b->forgiven_ns = now_ns;
+    }
+}
+
+/* What was taken before a debt was forgiven comes out of the forgiven part first. */
+static void refund(struct owned *b, uint64_t amount, uint64_t taken_ns, uint64_t now_ns)
+{
+    const uint64_t unpaid = taken_ns <= b->forgiven_ns ? limit__least(amount, b->forgiven) : 0;
+    b->forgiven -= unpaid;
+    b->rule.algorithm->give(&b->rule, b->state, amount - unpaid, taken_ns, now_ns);
+}
+
 static void take_return(struct owned *b, const struct lease_return *r, uint64_t now_ns)
 {
     struct lent lent;
@@ -269,8 +307,7 @@ static void take_return(struct owned *b, const struct lease_return *r, uint64_t 
     if (is_log(b)) {
         b->rule.algorithm->take(&b->rule, b->state, limit__least(lent.amount, r->used), now_ns);
     } else {
-        b->rule.algorithm->give(&b->rule, b->state, limit__less(lent.amount, r->used),
-                                lent.due_ns - LEASE_NS, now_ns);
+        refund(b, limit__less(lent.amount, r->used), lent.due_ns - LEASE_NS, now_ns);
     }
 }
 
@@ -334,7 +371,9 @@ static enum shoal_err answer_held(struct lease_owner *o, struct owned *b,
     if (held + more == 0) {
         return SHOAL_OK;
     }
+    const uint64_t room = limit__less(b->rule.quota, b->out);
     const enum shoal_err rc = lend(o, b, held + more, now_ns, out);
+    out->amount = limit__least(out->amount, room); /* More may be held under a lowered rule. */
     if (yields) {
         out->amount = limit__least(out->amount, b->rule.quota / (b->lent_len + 1));
     }
@@ -350,8 +389,8 @@ static enum shoal_err answer(struct lease_owner *o, struct owned *b, const struc
         take_return(b, &ask->returns[i], now_ns);
     }
     const uint64_t back_ns = ask->back_ms < now_ns / NS_PER_MS ? ask->back_ms * NS_PER_MS : now_ns;
-    b->rule.algorithm->give(&b->rule, b->state, ask->back, now_ns - back_ns, now_ns);
-    b->rule.algorithm->take(&b->rule, b->state, ask->owed, now_ns);
+    refund(b, ask->back, now_ns - back_ns, now_ns);
+    debit(b, ask->owed, now_ns);
     hold(b, now_ns);
     const uint64_t left = left_of(b, now_ns);
     const uint64_t amount = ask->want == 0 ? 0 : portion(b, ask, left);
@@ -397,6 +436,17 @@ enum shoal_err lease_owner_answer(struct lease_owner *o, const struct lease_ask 
         return SHOAL_OK;
     }
     return rc;
+}
+
+void lease_owner_delete_tenant(struct lease_owner *o, struct slice name)
+{
+    SCOPED_LOCK(&o->mutex);
+    for (struct owned *b = o->heads[chain_hash(o, name, NULL) % HEADS]; b != NULL; b = b->next) {
+        if (b->kind == LIMIT_TENANT && slice_equal(slice_make(b->name, b->name_len), name) &&
+            !b->rule.algorithm->is_held) {
+            erase(b);
+        }
+    }
 }
 
 void lease_owner_uses(struct lease_owner *o, uint64_t now_ns, struct limit_uses *uses)

@@ -62,17 +62,24 @@ static const char script_tail[] =
  *     used    tokens that are not in the bucket; all that is lent is among them
  *     out     tokens that are lent
  *     lent    the leases in the order in which they end: "id:due:amount ..."
+ *     cut     debts that were forgiven, until `cut_at`
  *     at      when that was so, in microseconds of the server
  *
  * Of a queue nothing is lent in advance, and what is lent flows out like the rest.
  * Returns id, amount, left, retry_after_ms, wait_us. */
 static const char script[] =
-    "local was = redis.call('HMGET', KEYS[1], 'used', 'out', 'lent', 'at', 'id')\n"
+    "local was = redis.call('HMGET', KEYS[1], 'used', 'out', 'lent', 'at', 'id', 'cut', 'cut_at')\n"
     "local used, out = tonumber(was[1] or 0), tonumber(was[2] or 0)\n"
     "local at, last = tonumber(was[4] or now), tonumber(was[5] or 0)\n"
     "if now < at then now = at end\n"
     "local is_queue = kind == 'leaky_queue'\n"
     "local function hold() return is_queue and 0 or out end\n"
+    "\n"
+    "local cut, cut_at = tonumber(was[6] or 0), tonumber(was[7] or 0)\n"
+    "local function refund(amount, taken)\n"
+    "  local unpaid = taken <= cut_at and math.min(amount, cut) or 0\n"
+    "  used, cut = used - amount + unpaid, cut - unpaid\n"
+    "end\n"
     "\n"
     "local function refill(to)\n"
     "  used = math.max(hold(), used - (to - at) * quota / window)\n"
@@ -86,13 +93,17 @@ static const char script[] =
     "    out = out - amount\n"
     "  elseif returned[id] then\n"
     "    out = out - amount\n"
-    "    used = used - math.max(0, amount - returned[id])\n"
+    "    refund(math.max(0, amount - returned[id]), due - lease)\n"
     "  else\n"
     "    lent[#lent + 1] = id .. ':' .. due .. ':' .. amount\n"
     "  end\n"
     "end\n"
     "refill(now)\n"
-    "used = math.min(math.max(hold(), used - back) + owed, burst + debt)\n"
+    "refund(back, now - back_ms * 1000)\n"
+    "used = math.max(hold(), used) + owed\n"
+    "if used > burst + debt then\n"
+    "  used, cut, cut_at = burst + debt, cut + used - burst - debt, now\n"
+    "end\n"
     "\n"
     "local left = math.max(0, math.floor(burst - used))\n"
     "local amount, id, retry = 0, 0, 0\n"
@@ -118,7 +129,7 @@ static const char script[] =
     "redis.call('HSET', KEYS[1], 'used', string.format('%.17g', used),\n"
     "           'out', string.format('%.0f', out),\n"
     "           'lent', table.concat(lent, ' '), 'at', string.format('%.0f', at),\n"
-    "           'id', string.format('%.0f', last))\n"
+    "           'id', string.format('%.0f', last), 'cut', text(cut), 'cut_at', text(cut_at))\n"
     "redis.call('PEXPIRE', KEYS[1],\n"
     "           math.ceil((used * window / quota + lease) / 1000) + 1)\n"
     "return { id, amount, left, retry, wait }\n";

@@ -1,6 +1,7 @@
 #include "limit/leased.h"
 
 #include <assert.h>
+#include <string.h>
 
 #define SURE_NS (LEASE_SURE_MS * NS_PER_MS)
 #define ASK_NS (LEASE_ASK_MS * NS_PER_MS)
@@ -29,6 +30,7 @@ struct leased {
     uint64_t asked_need;      /* if is_asked */
     bool some;
     bool is_asked;
+    bool is_retired;    /* It borrows nothing in advance. */
     bool is_away;       /* the owner did not answer the last time */
     uint32_t gateways;  /* 2.. */
     uint64_t asked_ns;  /* if is_asked */
@@ -37,6 +39,10 @@ struct leased {
     uint64_t none_before_ns;
     uint64_t owner_left;
     _Alignas(max_align_t) unsigned char share[32]; /* a token bucket for while it is away */
+    /* What this gateway has used within the last window, for a change of rules. */
+    uint64_t unmetered; /* It enters the meter with the next ask, off the path of requests. */
+    uint64_t meter_from_ns;
+    _Alignas(max_align_t) unsigned char meter[32]; /* a sliding counter, by time since then */
 };
 
 /* What is lent in advance. */
@@ -108,6 +114,82 @@ static uint64_t share_left(const struct limit_rule *rule, const struct leased *s
     return has_share(rule, s) ? limit_token_bucket.left(&share, s->share, now_ns) : 0;
 }
 
+/* --- the meter -------------------------------------------------------------------------------- */
+
+static struct limit_rule meter_of(const struct limit_rule *rule)
+{
+    return (struct limit_rule){ .window_s = rule->window_s };
+}
+
+static uint64_t metered(const struct limit_rule *rule, const struct leased *s, uint64_t now_ns)
+{
+    const struct limit_rule meter = meter_of(rule);
+    return limit_sliding_counter.used(&meter, s->meter, limit__less(now_ns, s->meter_from_ns));
+}
+
+/* The meter's windows begin with a use, so that a single burst counts in full for a whole window.
+ */
+static void meter_recent(const struct limit_rule *rule, struct leased *s, uint64_t now_ns)
+{
+    const struct limit_rule meter = meter_of(rule);
+    assert(limit_sliding_counter.state_size(&meter) <= sizeof(s->meter));
+    if (metered(rule, s, now_ns) == 0) {
+        memset(s->meter, 0, sizeof(s->meter));
+        s->meter_from_ns = now_ns;
+    }
+    limit_sliding_counter.take(&meter, s->meter, s->unmetered,
+                               limit__less(now_ns, s->meter_from_ns));
+    s->unmetered = 0;
+}
+
+/* No gateway has used more than the owner counts for all of them. */
+static uint64_t leased_used(const struct limit_rule *rule, const void *state, uint64_t now_ns)
+{
+    const struct leased *s = state;
+    const uint64_t window_ns = rule->window_s * NS_PER_S;
+    if (now_ns >= s->last_ns + window_ns) {
+        return 0;
+    }
+    const uint64_t own = metered(rule, s, now_ns) + s->unmetered;
+    if (s->answered_ask_ns == 0 || s->is_asked || s->is_away || s->owner_left == 0) {
+        return own;
+    }
+    const double windows = (double)limit__less(now_ns, s->answered_ask_ns) / (double)window_ns;
+    const uint64_t refilled = leased_is_bucket(rule)
+                                  ? (uint64_t)((windows < 1 ? windows : 1) * (double)rule->quota)
+                                  : 0;
+    return limit__least(own, limit__less(rule->burst + s->owed, s->owner_left + refilled));
+}
+
+static void owe(struct leased *s, uint64_t amount)
+{
+    s->owed = limit__least(s->owed + limit__least(amount, LIMIT_AMOUNT_MAX), LIMIT_AMOUNT_MAX);
+}
+
+static void leased_set_count(const struct limit_rule *rule, void *state,
+                             const struct limit_count *count, uint64_t now_ns)
+{
+    struct leased *s = state;
+    memset(s->meter, 0, sizeof(s->meter));
+    s->unmetered = count->used;
+    meter_recent(rule, s, now_ns);
+    owe(s, count->unreported);
+    if (count->used > 0) {
+        s->last_ns = now_ns;
+    }
+}
+
+/* Leases end, so that they go back at once. */
+static void leased_set_retired(void *state, bool is_retired, uint64_t now_ns)
+{
+    struct leased *s = state;
+    s->is_retired = is_retired;
+    s->none_before_ns = 0;
+    for (size_t i = 0; i < LEASES_HELD_MAX; i++) {
+        s->leases[i].due_ns = limit__least(s->leases[i].due_ns, now_ns);
+    }
+}
+
 /* --- the algorithm ---------------------------------------------------------------------------- */
 
 static uint64_t leased_left(const struct limit_rule *rule, const void *state, uint64_t now_ns)
@@ -142,6 +224,7 @@ static void leased_take(const struct limit_rule *rule, void *state, uint64_t amo
 {
     struct leased *s = state;
     s->last_ns = now_ns;
+    s->unmetered += limit__least(amount, LIMIT_AMOUNT_MAX);
     if (amount > lent(s, now_ns) && amount <= share_left(rule, s, now_ns)) {
         const struct limit_rule share = share_of(rule, s);
         limit_token_bucket.take(&share, s->share, amount, now_ns);
@@ -154,7 +237,7 @@ static void leased_take(const struct limit_rule *rule, void *state, uint64_t amo
         lease->used += part;
         amount -= part;
     }
-    s->owed = limit__least(s->owed + limit__least(amount, LIMIT_AMOUNT_MAX), LIMIT_AMOUNT_MAX);
+    owe(s, amount);
 }
 
 /* To a lease that is still here, or to the owner. */
@@ -163,6 +246,16 @@ static void leased_give(const struct limit_rule *rule, void *state, uint64_t amo
 {
     struct leased *s = state;
     s->last_ns = now_ns;
+    if (amount > s->unmetered) {
+        const struct limit_rule meter = meter_of(rule);
+        limit_sliding_counter.give(&meter, s->meter, amount - s->unmetered,
+                                   limit__less(taken_ns, s->meter_from_ns),
+                                   limit__less(now_ns, s->meter_from_ns));
+    }
+    s->unmetered = limit__less(s->unmetered, amount);
+    const uint64_t unowed = limit__least(amount, s->owed);
+    s->owed -= unowed;
+    amount -= unowed;
     for (size_t i = 0; i < LEASES_HELD_MAX; i++) {
         struct lease *lease = &s->leases[i];
         const uint64_t part = is_good(lease, now_ns) ? limit__least(amount, lease->used) : 0;
@@ -208,8 +301,8 @@ static bool leased_wants(const struct limit_rule *rule, void *state, uint64_t am
 static uint64_t leased_told(const struct limit_rule *rule, const void *state, uint64_t now_ns)
 {
     const struct leased *s = state;
-    if (s->last_ns == 0) {
-        return rule->burst; /* nobody has wanted any here, so the owner was not asked */
+    if (s->last_ns == 0 || (now_ns >= s->last_ns + IDLE_NS && now_ns >= s->none_before_ns)) {
+        return rule->burst; /* nobody has wanted any here lately, so the owner was not asked */
     }
     return limit__least(leased_left(rule, state, now_ns) + (s->is_away ? 0 : s->owner_left),
                         rule->burst);
@@ -242,6 +335,9 @@ const struct limit_algorithm limit_leased = {
     .wants = leased_wants,
     .told = leased_told,
     .wait_ns = leased_wait_ns,
+    .used = leased_used,
+    .set_count = leased_set_count,
+    .set_retired = leased_set_retired,
 };
 
 /* --- the owner -------------------------------------------------------------------------------- */
@@ -306,14 +402,16 @@ bool leased_ask(const struct limit_rule *rule, void *state, uint64_t now_ns, str
     if (s->is_asked) {
         lose_owner(s);
     }
+    s->is_away = s->is_away && now_ns < leased_full_at_ns(rule, s); /* An idle state asks nothing. */
     if (s->is_away && now_ns < s->asked_ns + 2 * ASK_NS) {
         return false; /* once in a while is enough */
     }
     *out = (struct lease_ask){ .rule = *rule, .some = s->some };
     take_returns(s, now_ns, out);
-    if (has_place(s) && (s->need > 0 || is_low(s, out, now_ns))) {
+    if (has_place(s) && (s->need > 0 || (!s->is_retired && is_low(s, out, now_ns)))) {
         out->need = s->need;
-        out->want = limit__most(limit__most(s->need, s->need_of_all), portion_of(rule));
+        out->want = limit__most(limit__most(s->need, s->need_of_all),
+                                s->is_retired ? 0 : portion_of(rule));
     }
     out->owed = s->owed;
     out->back = s->back;
@@ -321,6 +419,7 @@ bool leased_ask(const struct limit_rule *rule, void *state, uint64_t now_ns, str
     if (out->returns_len == 0 && out->want == 0 && out->owed == 0 && out->back == 0) {
         return false;
     }
+    meter_recent(rule, s, now_ns);
     s->owed = 0;
     s->back = 0;
     s->need_of_all = 0;

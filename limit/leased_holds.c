@@ -28,6 +28,7 @@
 
 struct leased_holds {
     uint64_t held;
+    uint64_t inherited; /* the part of it that requests under other rules hold */
     uint64_t places; /* that may be held at once, until due_ns */
     uint64_t due_ns;
     uint64_t id;   /* of the lease; LEASE_ID_NONE: there is none, or its place is taken by an ask */
@@ -131,6 +132,22 @@ static uint64_t holds_told(const struct limit_rule *rule, const void *state, uin
                         rule->quota);
 }
 
+static uint64_t holds_used(const struct limit_rule *rule, const void *state, uint64_t now_ns)
+{
+    const struct leased_holds *h = state;
+    (void)rule;
+    (void)now_ns;
+    return h->held - h->inherited;
+}
+
+static void holds_set_count(const struct limit_rule *rule, void *state,
+                            const struct limit_count *count, uint64_t now_ns)
+{
+    struct leased_holds *h = state;
+    h->held = holds_used(rule, state, now_ns) + count->used;
+    h->inherited = count->used;
+}
+
 const struct limit_algorithm limit_leased_holds = {
     .name = "leased_holds",
     .is_held = true,
@@ -140,6 +157,8 @@ const struct limit_algorithm limit_leased_holds = {
     .give = holds_give,
     .left = holds_left,
     .full_at_ns = holds_full_at_ns,
+    .used = holds_used,
+    .set_count = holds_set_count,
     .wants = holds_wants,
     .told = holds_told,
 };

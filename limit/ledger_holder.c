@@ -35,15 +35,37 @@ static uint64_t share_of(struct slice guest)
     return ledger_budget(LIMIT_TENANT, limit__tenant_of(guest), &guests);
 }
 
+/* A program tells the rules of a guest apart by their names. No rule's name has parentheses. */
+static void name_budget(enum limit_kind kind, struct slice name, const struct limit_rule *rule,
+                        struct ledger_ask *out)
+{
+    if (kind == LIMIT_GUEST) {
+        out->budget = ledger_budget(kind, name, rule);
+        out->share = share_of(name);
+        return;
+    }
+    struct limit_rule unnamed = *rule;
+    (void)snprintf(unnamed.name, sizeof(unnamed.name), "(%u)", (unsigned)rule->ordinal);
+    out->budget = ledger_budget(kind, name, &unnamed);
+    out->formers[0] = ledger_budget(kind, name, rule);
+    out->formers[1] = kind == LIMIT_TENANT ? ledger_budget(LIMIT_ORGANISATION, name, rule) : 0;
+}
+
+struct limit_rule ledger_first_rule(enum limit_unit unit, bool is_month)
+{
+    return (struct limit_rule){ .unit = unit,
+                                .window_s = is_month ? LIMIT_MONTH_S : LIMIT_WINDOW_S_MAX,
+                                .algorithm = &limit_calendar };
+}
+
 bool ledger_name_budget(enum limit_kind kind, struct slice name, const struct limit_rule *rule,
                         uint64_t now_s, struct ledger_ask *out)
 {
     if (rule->algorithm != &limit_calendar) {
         return false;
     }
-    *out = (struct ledger_ask){ .budget = ledger_budget(kind, name, rule),
-                                .ends_s = calendar_end_s(rule, now_s),
-                                .quota = rule->quota };
+    *out = (struct ledger_ask){ .ends_s = calendar_end_s(rule, now_s), .quota = rule->quota };
+    name_budget(kind, name, rule, out);
     return true;
 }
 
@@ -67,8 +89,7 @@ static void ask_of(struct ledger_round *r, struct local_bucket *p)
             !calendar_ask(rule, state, r->now_ns, r->now_s, r->all, ask)) {
             continue;
         }
-        ask->budget = ledger_budget(p->kind, slice_make(p->name, p->name_len), rule);
-        ask->share = p->kind == LIMIT_GUEST ? share_of(slice_make(p->name, p->name_len)) : 0;
+        name_budget(p->kind, slice_make(p->name, p->name_len), rule, ask);
         r->places[r->len++] = (struct ledger_place){
             .hash = p->hash, .serial = p->serial, .rule = i, .ends_s = ask->ends_s
         };
@@ -106,6 +127,7 @@ size_t limiter_ledger_asks(struct limiter *l, uint64_t now_ns, uint64_t now_s, b
     struct ledger_round r = {
         .now_ns = now_ns, .now_s = now_s, .all = all, .places = places, .asks = asks, .max = max
     };
+    atomic_store_explicit(&l->wall_ahead_s, now_s - now_ns / NS_PER_S, memory_order_relaxed);
     for (size_t i = 0; i < l->stripes_len && r.len < max; i++) {
         ask_stripe(&r, &l->stripes[i]);
     }
@@ -124,6 +146,31 @@ void limiter_ledger_answer(struct limiter *l, const struct ledger_place *place,
     stripe__set_due(s, p, DUE_LEDGER, next_due_ns(p, now_ns));
     mutex_unlock(&s->mutex);
     local__tell_answer(l);
+}
+
+static bool is_reporting(struct limiter *l, const struct bucket_id *id)
+{
+    struct local_stripe *s = local__stripe_of(l, id);
+    SCOPED_LOCK(&s->mutex);
+    for (const struct local_bucket *p = NULL; (p = stripe__next_named(s, id, p)) != NULL;) {
+        for (size_t i = 0; i < p->account.rules_len; i++) {
+            if (p->account.rules[i].algorithm == &limit_calendar &&
+                calendar_is_reporting(account__state(&p->account, i))) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+void limiter_await_ledger(struct limiter *l, enum limit_kind kind, struct slice name,
+                          const struct clock *clock, uint64_t until_ns)
+{
+    const struct bucket_id id = local__id_of(l, &(struct limit_level){ kind, name, NULL }, 1);
+    for (uint64_t seen = limiter_answers(l); is_reporting(l, &id) && clock_mono_ns(clock) < until_ns;
+         seen = limiter_answers(l)) {
+        limiter_await(l, clock, seen, until_ns);
+    }
 }
 
 void limiter_set_ledger_job(struct limiter *l, struct job *job)

@@ -116,6 +116,20 @@ void limiter_settle(struct limiter *l, const struct limit_who *who,
     *reservation = (struct limit_reservation){ 0 };
 }
 
+void limiter_change_rules(struct limiter *l, const struct limit_level *level, uint64_t epoch,
+                          uint64_t now_ns)
+{
+    const struct limit_who cut = who_of(&(struct limit_who){ 1, { *level }, epoch });
+    local__change(l, &cut, false, time_of(now_ns));
+}
+
+void limiter_delete_name(struct limiter *l, enum limit_kind kind, struct slice name, uint64_t epoch,
+                         uint64_t now_ns)
+{
+    const struct limit_who cut = who_of(&(struct limit_who){ 1, { { kind, name, NULL } }, epoch });
+    local__change(l, &cut, true, time_of(now_ns));
+}
+
 void limiter_uses(struct limiter *l, uint64_t now_ns, struct limit_uses *uses)
 {
     local__uses(l, time_of(now_ns), uses);

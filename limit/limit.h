@@ -25,6 +25,9 @@
  * whose names a tenant makes up, take none of these places. Each tenant has a share of a table of
  * guests (base/shares.h), `tenants_max` places if it is alone, and beyond it new names are refused.
  *
+ * When a name's rules change, the new ones count what was used under the old ones
+ * (limit/rule_change.h).
+ *
  * Behind each rule stands an algorithm (limit/algorithm.h), and behind the limiter a store of what
  * each name has left. In a cluster the gateways keep it together (limit/lease.h). Callers see none
  * of this, but that a check may have to wait for another process.
@@ -83,6 +86,9 @@ struct limit_rule {
     uint64_t burst;                          /* tokens at once, 1..LIMIT_AMOUNT_MAX */
     bool dry_run;                            /* counts and reports, never refuses */
     bool is_exact;                           /* in a cluster: see limit/lease.h */
+    /* Of a day or a month: how many earlier rules have its unit and period. The enforced ones count
+     * as earlier than dry runs. Set by limit_rules_parse. */
+    uint8_t ordinal;
     const struct limit_algorithm *algorithm; /* static; set by limit_rules_parse */
 };
 
@@ -91,8 +97,8 @@ struct limit_rules {
     struct limit_rule rules[LIMIT_RULES_MAX];
 };
 
-/* Whose buckets they are. Names are told apart by their kind: an organisation and a tenant may be
- * called the same. */
+/* Whose buckets they are. Names are told apart by their kind. An organisation is a tenant as its
+ * children see it: it has the buckets of the tenant of that name. */
 #define LIMIT_KIND_LIST(X)                \
     X(LIMIT_TENANT, "tenant")             \
     X(LIMIT_ORGANISATION, "organisation") \
@@ -106,7 +112,7 @@ struct limit_level {
     enum limit_kind kind;
     struct slice name;
     /* NULL: those that the limiter was made with. Otherwise they live as long as the decisions
-     * about them. Buckets belong to a name and its rules: when the rules change, they are full. */
+     * about them. */
     const struct limit_rules *rules;
 };
 
@@ -114,6 +120,9 @@ struct limit_level {
 struct limit_who {
     size_t len;
     struct limit_level levels[LIMIT_LEVELS_MAX]; /* the outermost first */
+    /* When the rules were read, by any count that rises with their changes. A request that brings
+     * outdated rules does not put them back in force. */
+    uint64_t epoch;
 };
 
 /* A tenant under the limiter's own rules. */
@@ -195,6 +204,8 @@ SHOAL_MUST_CHECK enum shoal_err limit_rules_parse(struct slice text, struct limi
                                                   struct errbuf *why);
 /* The opposite, of one rule. SHOAL_ENOMEM, SHOAL_ETOOBIG. */
 enum shoal_err limit_print_rule(const struct limit_rule *rule, struct buf *out);
+/* Returns whether one of the rules equals `rule`. NULL has none. */
+bool limit_rules_have(const struct limit_rules *rules, const struct limit_rule *rule);
 const char *limit_unit_name(enum limit_unit unit);
 const char *limit_kind_name(enum limit_kind kind);
 
@@ -232,6 +243,15 @@ void limiter_await(struct limiter *l, const struct clock *clock, uint64_t seen, 
 void limiter_settle(struct limiter *l, const struct limit_who *who,
                     struct limit_reservation *reservation, const struct limit_cost *actual,
                     uint64_t now_ns);
+
+/* Tells the limiter that a name has other rules from this epoch on. A check would find that out,
+ * too; this call returns borrowed shares and reports the usage without waiting for one. Without
+ * memory for the new rules it only returns the shares, and the next check does the rest. */
+void limiter_change_rules(struct limiter *l, const struct limit_level *level, uint64_t epoch,
+                          uint64_t now_ns);
+/* As limiter_change_rules, for a name that was deleted: its next user inherits no usage. */
+void limiter_delete_name(struct limiter *l, enum limit_kind kind, struct slice name, uint64_t epoch,
+                         uint64_t now_ns);
 
 /* Adds what names have used to the list (limit/uses.h). */
 struct limit_uses;

@@ -1,7 +1,7 @@
 /* Local store: the accounts of the names that are in the middle of something, in this process.
  *
- * An account belongs to a name and its rules: a name whose rules change gets another one. Names are
- * spread by a keyed hash over stripes, each with its own lock, a hash table, and a heap of its
+ * An account belongs to a name and its rules; rule_change.h tells what a change of them does. Names
+ * are spread by a keyed hash over stripes, each with its own lock, a hash table, and a heap of its
  * accounts by the time from which on they may be forgotten (their buckets are full again). Every
  * call on a stripe first forgets what is due. The number of accounts is bounded over all stripes
  * together by one counter; a call that finds no place forgets what is due in the other stripes, one
@@ -34,6 +34,7 @@
 #include "base/rand.h"
 #include "base/thread.h"
 #include "limit/refusals.h"
+#include "limit/rule_change.h"
 
 #include <assert.h>
 #include <stdatomic.h>
@@ -178,6 +179,8 @@ static enum shoal_err place_get(struct limiter *l, struct local_stripe *s,
         atomic_fetch_sub_explicit(&l->tenants, 1, memory_order_relaxed);
         return SHOAL_ENOMEM;
     }
+    (*out)->standing = STANDING_NEW;
+    (*out)->begun_ns = s->latest_ns;
     stripe__insert(s, *out);
     return SHOAL_OK;
 }
@@ -208,9 +211,15 @@ static uint64_t hash_of(const struct limiter *l, const struct bucket_id *id)
     return hash;
 }
 
-static struct local_stripe *stripe_of(const struct limiter *l, const struct bucket_id *id)
+struct bucket_id local__id_of(const struct limiter *l, const struct limit_level *level,
+                              size_t gateways)
 {
-    return &l->stripes[id->hash & (l->stripes_len - 1)];
+    struct bucket_id id = { .kind = level->kind == LIMIT_ORGANISATION ? LIMIT_TENANT : level->kind,
+                            .name = level->name,
+                            .rules = limit__rules_of(l, level),
+                            .gateways = gateways };
+    id.hash = hash_of(l, &id);
+    return id;
 }
 
 /* Keeps the list sorted and each stripe in it once. */
@@ -265,7 +274,7 @@ static bool find_places(struct store_visit *v, size_t len)
     for (size_t i = 0; i < len; i++) {
         const struct bucket_id *id = &v->ids[i];
         if (id->rules->len > 0) {
-            v->found[i] = place_get(v->store, stripe_of(v->store, id), id, &v->places[i]);
+            v->found[i] = place_get(v->store, local__stripe_of(v->store, id), id, &v->places[i]);
             full |= v->found[i] == SHOAL_ELIMITED;
         }
     }
@@ -334,16 +343,9 @@ static enum shoal_err visit_begin(struct store_visit *v, struct limiter *l,
 {
     *v = (struct store_visit){ .store = l, .now_ns = now_ns };
     for (size_t i = 0; i < who->len; i++) {
-        const struct limit_level *level = &who->levels[i];
-        v->ids[i] = (struct bucket_id){
-            .kind = level->kind,
-            .name = level->name,
-            .rules = limit__rules_of(l, level),
-            .gateways = gateways,
-        };
-        v->ids[i].hash = hash_of(l, &v->ids[i]);
+        v->ids[i] = local__id_of(l, &who->levels[i], gateways);
         if (v->ids[i].rules->len > 0) {
-            add_stripe(v, stripe_of(l, &v->ids[i]));
+            add_stripe(v, local__stripe_of(l, &v->ids[i]));
         }
     }
     assert(v->stripes_len > 0);
@@ -359,18 +361,6 @@ static enum shoal_err visit_begin(struct store_visit *v, struct limiter *l,
         visit_end(v);
     }
     return rc;
-}
-
-/* What happened to the account may be something to tell others. */
-static void tell_soon(const struct store_visit *v, struct local_stripe *s, struct local_bucket *p)
-{
-    const uint64_t at_ns = v->is_pending ? 0 : v->now_ns + LOCAL_SOON_NS;
-    if (p->account.is_leased && at_ns < p->due_ns[DUE_LEASES]) {
-        stripe__set_due(s, p, DUE_LEASES, at_ns);
-    }
-    if (p->account.has_calendar && at_ns < p->due_ns[DUE_LEDGER]) {
-        stripe__set_due(s, p, DUE_LEDGER, at_ns);
-    }
 }
 
 /* After the visit has ended. */
@@ -397,15 +387,71 @@ static void visit_end(struct store_visit *v)
             continue;
         }
         struct local_stripe *s = v->is_shared[i] ? v->store->spill
-                                                 : stripe_of(v->store, &v->ids[i]);
+                                                 : local__stripe_of(v->store, &v->ids[i]);
         stripe__changed(s, p);
-        tell_soon(v, s, p);
+        if (p->account.is_leased || p->account.has_calendar) {
+            stripe__report_by(s, p, v->is_pending ? DUE_AT_ONCE_NS : v->now_ns + LOCAL_SOON_NS);
+        }
         v->has_calendar |= p->account.has_calendar;
     }
     for (size_t i = 0; i < v->stripes_len; i++) {
         stripe__forget_due(v->stripes[i]);
     }
     unlock_stripes(v);
+}
+
+/* --- changes of rules ------------------------------------------------------------------------- */
+
+static struct siblings siblings_of(const struct store_visit *v, size_t level)
+{
+    const uint64_t ahead_s = atomic_load_explicit(&v->store->wall_ahead_s, memory_order_relaxed);
+    return (struct siblings){ .stripe = local__stripe_of(v->store, &v->ids[level]),
+                              .id = &v->ids[level],
+                              .now_ns = v->now_ns,
+                              .now_s = (v->now_ns / NS_PER_S) + ahead_s };
+}
+
+/* Puts the level's account in force, unless its rules are outdated. Within one epoch the rules of
+ * a check count as the later ones, and those of a settlement as the earlier ones. */
+static void find_standing(struct store_visit *v, size_t level, uint64_t epoch, bool is_check)
+{
+    struct local_bucket *p = v->places[level];
+    const struct siblings all = siblings_of(v, level);
+    if (p->standing == STANDING_NEW && stripe__is_alone(all.stripe, p)) {
+        p->standing = STANDING_IN_FORCE;
+        p->epoch = epoch;
+        return;
+    }
+    const uint64_t latest = rule_change__epoch(&all);
+    if (epoch > latest || (is_check && epoch == latest)) {
+        rule_change__take_over(&all, p, epoch);
+    } else if (p->standing == STANDING_NEW) {
+        rule_change__add_retired(&all, p);
+    }
+}
+
+void local__change(struct limiter *l, const struct limit_who *who, bool is_deleted, uint64_t now_ns)
+{
+    const size_t gateways = atomic_load_explicit(&l->gateways, memory_order_relaxed);
+    struct store_visit v = { .store = l,
+                             .now_ns = now_ns,
+                             .ids = { local__id_of(l, &who->levels[0], gateways) } };
+    add_stripe(&v, local__stripe_of(l, &v.ids[0]));
+    lock_stripes(&v);
+    const struct siblings all = siblings_of(&v, 0);
+    if (stripe__next_named(all.stripe, all.id, NULL) != NULL &&
+        who->epoch >= rule_change__epoch(&all)) {
+        if (is_deleted) {
+            rule_change__erase(&all, who->epoch);
+        } else {
+            (void)find_places(&v, 1); /* Without a place the others are only retired. */
+            rule_change__take_over(&all, v.places[0], who->epoch);
+        }
+        v.is_pending = true;
+        v.has_calendar = true;
+    }
+    visit_end(&v);
+    wake_askers(&v);
 }
 
 /* --- operations ------------------------------------------------------------------------------- */
@@ -433,12 +479,21 @@ enum shoal_err local__check(struct limiter *l, const struct limit_who *who,
         return rc;
     }
     for (size_t i = 0; i < LIMIT_LEVELS_MAX; i++) {
+        if (v.places[i] != NULL && v.places[i]->standing != STANDING_IN_FORCE) {
+            find_standing(&v, i, who->epoch, true);
+        }
         accounts[i] = account_of(&v, i);
     }
     account__check(accounts, who, cost, v.now_ns, now_ns, out);
     out->reservation.gateways = (uint32_t)gateways;
     for (size_t i = 0; out->allowed && i < who->len; i++) {
         out->reservation.shared |= (uint32_t)v.is_shared[i] << i;
+        if (v.places[i] != NULL && v.places[i]->standing == STANDING_RETIRED) {
+            static const struct limit_cost nothing;
+            const struct siblings all = siblings_of(&v, i);
+            rule_change__repeat(&all, v.places[i], i, &out->reservation, &nothing,
+                                &out->reservation.cost);
+        }
     }
     v.is_pending = out->is_pending;
     visit_end(&v);
@@ -481,9 +536,17 @@ void local__settle(struct limiter *l, const struct limit_who *who,
         return; /* what was reserved stays as the cost */
     }
     for (size_t i = 0; i < who->len; i++) {
+        struct local_bucket *p = v.places[i];
+        if (p != NULL && p->standing == STANDING_NEW) {
+            find_standing(&v, i, who->epoch, false);
+        }
         const struct account account = account_of(&v, i);
         account__settle(&account, i, reservation, actual, !v.is_shared[i], v.now_ns);
         let_go(&v, i, reservation);
+        if (p != NULL && p->has_siblings) {
+            const struct siblings all = siblings_of(&v, i);
+            rule_change__repeat(&all, p, i, reservation, &reservation->cost, actual);
+        }
     }
     visit_end(&v);
     wake_askers(&v);
@@ -497,6 +560,9 @@ void local__uses(struct limiter *l, uint64_t now_ns, struct limit_uses *uses)
         mutex_lock(&stripe->mutex);
         for (size_t i = 0; i < stripe->heap_len; i++) {
             const struct local_bucket *p = stripe->heaps[DUE_FORGET][i];
+            if (p->standing == STANDING_RETIRED) {
+                continue;
+            }
             account__tell_uses(&p->account, now_ns, told);
             for (size_t r = 0; r < p->account.rules_len; r++) {
                 told[r].kind = p->kind;
@@ -556,6 +622,7 @@ static enum shoal_err alloc_stripes(struct limiter *l)
         const enum shoal_err one = stripe__init(&l->stripes[i],
                                                 is_spill ? STRIPE_NAMES_MIN : heads_len,
                                                 is_spill ? &l->spilled : &l->tenants);
+        l->stripes[i].spare_below = is_spill ? 0 : l->tenants_max / 2;
         rc = one != SHOAL_OK ? one : rc;
     }
     return rc;
@@ -571,6 +638,7 @@ static enum shoal_err local_fill(struct limiter *l, const struct limiter_config 
     atomic_init(&l->gateways, 1);
     atomic_init(&l->serials, 0);
     atomic_init(&l->answers, 0);
+    atomic_init(&l->wall_ahead_s, 0);
     shares_init(&l->guests, config->tenants_max);
     mutex_init(&l->wait_mutex);
     cond_init(&l->answered);

@@ -28,6 +28,7 @@ struct limiter {
     atomic_size_t gateways;
     _Atomic uint64_t answers; /* changed under wait_mutex */
     atomic_uint_fast64_t serials;
+    _Atomic uint64_t wall_ahead_s; /* the ledger's time less the limiter's, modulo 2^64 */
 };
 
 /* The rules of a level. */
@@ -43,6 +44,14 @@ static inline const struct limit_rules *limit__rules_of(const struct limiter *l,
 
 /* --- local_store.c --- */
 
+/* Returns what the level's account belongs to. */
+struct bucket_id local__id_of(const struct limiter *l, const struct limit_level *level,
+                              size_t gateways);
+static inline struct local_stripe *local__stripe_of(const struct limiter *l,
+                                                    const struct bucket_id *id)
+{
+    return &l->stripes[id->hash & (l->stripes_len - 1)];
+}
 /* As limiter_check, with at least one rule asked. *out is filled on success only. */
 enum shoal_err local__check(struct limiter *l, const struct limit_who *who,
                             const struct limit_cost *cost, uint64_t now_ns,
@@ -51,6 +60,8 @@ enum shoal_err local__check(struct limiter *l, const struct limit_who *who,
 void local__settle(struct limiter *l, const struct limit_who *who,
                    const struct limit_reservation *reservation, const struct limit_cost *actual,
                    uint64_t now_ns);
+/* As limiter_change_rules, or with `is_deleted` as limiter_delete_name. */
+void local__change(struct limiter *l, const struct limit_who *who, bool is_deleted, uint64_t now_ns);
 void local__uses(struct limiter *l, uint64_t now_ns, struct limit_uses *uses);
 
 /* --- lease_holder.c --- */

@@ -179,4 +179,5 @@ const char redis__holds[] =
     "redis.call('HSET', KEYS[1], 'lent', table.concat(lent, ' '),\n"
     "           'id', string.format('%.0f', math.max(id, last)))\n"
     "redis.call('PEXPIRE', KEYS[1], 2 * math.ceil(lease / 1000))\n"
-    "return { id, held + more, left - more, more < need and lease / 1000 or 0, 0 }\n";
+    "local places = math.min(held + more, math.max(0, quota - out))\n"
+    "return { id, places, left - more, more < need and lease / 1000 or 0, 0 }\n";

@@ -2,6 +2,7 @@
  * left to right without going back, one function for each production. */
 #include "base/scan.h"
 #include "limit/algorithm.h"
+#include "limit/leased.h"
 #include "limit/store.h"
 
 #include "base/hash.h"
@@ -151,6 +152,28 @@ bool limit__rule_equal(const struct limit_rule *a, const struct limit_rule *b)
     return a->quota == b->quota && a->burst == b->burst && a->window_s == b->window_s &&
            a->unit == b->unit && a->algorithm == b->algorithm && a->dry_run == b->dry_run &&
            a->is_exact == b->is_exact && strcmp(a->name, b->name) == 0;
+}
+
+bool limit__same_budget(const struct limit_rule *a, const struct limit_rule *b)
+{
+    const bool counts_alike = a->algorithm == b->algorithm ||
+                              (leased_is_bucket(a) && leased_is_bucket(b));
+    if (!counts_alike || a->window_s != b->window_s || a->unit != b->unit) {
+        return false;
+    }
+    return a->algorithm == &limit_calendar
+               ? a->ordinal == b->ordinal
+               : a->quota == b->quota && a->burst == b->burst && strcmp(a->name, b->name) == 0;
+}
+
+bool limit_rules_have(const struct limit_rules *rules, const struct limit_rule *rule)
+{
+    for (size_t i = 0; rules != NULL && i < rules->len; i++) {
+        if (limit__rule_equal(&rules->rules[i], rule)) {
+            return true;
+        }
+    }
+    return false;
 }
 
 /* --- words ------------------------------------------------------------------------------------ */
@@ -414,6 +437,21 @@ static enum shoal_err take_rules(struct rules_reader *c, struct limit_rules *rul
     return at_end(c) ? SHOAL_OK : expected(c, "',' and an option, ';' and a rule, or the end");
 }
 
+static void set_ordinals(struct limit_rules *rules)
+{
+    for (size_t i = 0; i < rules->len; i++) {
+        struct limit_rule *rule = &rules->rules[i];
+        for (size_t k = 0; rule->algorithm == &limit_calendar && k < rules->len; k++) {
+            const struct limit_rule *other = &rules->rules[k];
+            const bool is_earlier = other->dry_run == rule->dry_run ? k < i : rule->dry_run;
+            if (is_earlier && other->algorithm == &limit_calendar && other->unit == rule->unit &&
+                other->window_s == rule->window_s) {
+                rule->ordinal++;
+            }
+        }
+    }
+}
+
 enum shoal_err limit_rules_parse(struct slice text, struct limit_rules *out, struct errbuf *why)
 {
     *out = (struct limit_rules){ 0 };
@@ -424,6 +462,7 @@ enum shoal_err limit_rules_parse(struct slice text, struct limit_rules *out, str
     if (rc != SHOAL_OK) {
         return err_prefix(why, rc, "rate limits");
     }
+    set_ordinals(&rules);
     *out = rules;
     return SHOAL_OK;
 }

@@ -135,38 +135,61 @@ static void remove_entry(const struct limit_rule *rule, struct use_log *log, uin
     log->len--;
 }
 
+/* An owner enters a use when its lease ends, and a changed rule when it takes over. So a refund
+ * comes out of the entries from its instant on, and then out of earlier ones, which end sooner. */
 static void log_give(const struct limit_rule *rule, void *state, uint64_t amount, uint64_t taken_ns,
                      uint64_t now_ns)
 {
     struct use_log *log = state;
-    (void)now_ns;
-    for (uint32_t i = log->len; i > 0; i--) {
-        struct log_use *e = &log->ring[place_of(rule, log, i - 1)];
-        if (e->at_ns > taken_ns) {
-            continue;
-        }
-        const uint64_t back = e->at_ns == taken_ns ? limit__least(amount, e->amount) : 0;
+    if (limit__less(now_ns, taken_ns) >= window_ns(rule)) {
+        return; /* Its entry has ended. */
+    }
+    uint32_t i = log->len;
+    while (i > 0 && log->ring[place_of(rule, log, i - 1)].at_ns >= taken_ns) {
+        i--;
+    }
+    while (amount > 0 && log->len > 0) {
+        i = i < log->len ? i : log->len - 1;
+        struct log_use *e = &log->ring[place_of(rule, log, i)];
+        const uint64_t back = limit__least(amount, e->amount);
         e->amount -= back;
         log->sum -= back;
+        amount -= back;
         if (e->amount == 0) {
-            remove_entry(rule, log, i - 1);
+            remove_entry(rule, log, i);
         }
-        return;
     }
 }
 
-static uint64_t log_left(const struct limit_rule *rule, const void *state, uint64_t now_ns)
+static uint64_t log_used(const struct limit_rule *rule, const void *state, uint64_t now_ns)
 {
     const struct use_log *log = state;
     uint64_t ended;
     (void)count_ended(rule, log, now_ns, &ended);
-    return limit__less(rule->quota, log->sum - ended);
+    return log->sum - ended;
+}
+
+static uint64_t log_left(const struct limit_rule *rule, const void *state, uint64_t now_ns)
+{
+    return limit__less(rule->quota, log_used(rule, state, now_ns));
 }
 
 static uint64_t log_full_at_ns(const struct limit_rule *rule, const void *state)
 {
     const struct use_log *log = state;
     return log->len == 0 ? 0 : ends_at_ns(rule, log, log->len - 1);
+}
+
+static void log_copy(const struct limit_rule *rule, void *state, const struct limit_rule *from,
+                     const void *from_state)
+{
+    const struct use_log *was = from_state;
+    *(struct use_log *)state = (struct use_log){ .len = 0 };
+    /* A ring full of later entries is over the quota for as long as the earlier ones count. */
+    for (uint32_t i = (uint32_t)limit__less(was->len, ring_size(rule)); i < was->len; i++) {
+        const struct log_use *use = &was->ring[place_of(from, was, i)];
+        log_take(rule, state, use->amount, use->at_ns);
+    }
 }
 
 const struct limit_algorithm limit_sliding_log = {
@@ -178,4 +201,6 @@ const struct limit_algorithm limit_sliding_log = {
     .give = log_give,
     .left = log_left,
     .full_at_ns = log_full_at_ns,
+    .used = log_used,
+    .copy = log_copy,
 };

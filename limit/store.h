@@ -18,6 +18,8 @@ static inline size_t limit__places_of(size_t bytes)
 
 /* Two rules that count the same in the same way. */
 bool limit__rule_equal(const struct limit_rule *a, const struct limit_rule *b);
+/* Returns whether two rules of one name have one budget at an owner, in Redis or in the ledger. */
+bool limit__same_budget(const struct limit_rule *a, const struct limit_rule *b);
 /* Equal rules have equal hashes. */
 uint64_t limit__rule_hash(const struct limit_rule *rule, uint64_t seed);
 /* SHOAL_EVALIDATION when the rule is not within its bounds. */

@@ -8,6 +8,9 @@
 
 #include <assert.h>
 
+/* An account that stays for a change of rules is looked at again after this time. */
+#define STAYS_NS (10 * NS_PER_S)
+
 /* --- heap ------------------------------------------------------------------------------------- */
 
 /* What is due first sorts last, so that it is at the root. */
@@ -72,6 +75,16 @@ void stripe__set_due(struct local_stripe *s, struct local_bucket *p, enum bucket
     }
 }
 
+void stripe__report_by(struct local_stripe *s, struct local_bucket *p, uint64_t at_ns)
+{
+    if (p->account.is_leased && at_ns < p->due_ns[DUE_LEASES]) {
+        stripe__set_due(s, p, DUE_LEASES, at_ns);
+    }
+    if (p->account.has_calendar && at_ns < p->due_ns[DUE_LEDGER]) {
+        stripe__set_due(s, p, DUE_LEDGER, at_ns);
+    }
+}
+
 /* --- table ------------------------------------------------------------------------------------ */
 
 /* The low bits of the hash have chosen the stripe. */
@@ -93,12 +106,40 @@ static bool has_rules(const struct local_bucket *p, const struct limit_rules *ru
     return true;
 }
 
+static bool has_name(const struct local_bucket *p, const struct bucket_id *id)
+{
+    return p->hash == id->hash && p->kind == id->kind &&
+           slice_equal(slice_make(p->name, p->name_len), id->name);
+}
+
+struct local_bucket *stripe__next_named(struct local_stripe *s, const struct bucket_id *id,
+                                        const struct local_bucket *p)
+{
+    struct local_bucket *next = p == NULL ? *head_of(s, id->hash) : p->next;
+    while (next != NULL && !has_name(next, id)) {
+        next = next->next;
+    }
+    return next;
+}
+
+bool stripe__is_alone(struct local_stripe *s, const struct local_bucket *p)
+{
+    const struct bucket_id id = { .kind = p->kind,
+                                  .name = slice_make(p->name, p->name_len),
+                                  .hash = p->hash };
+    for (const struct local_bucket *at = *head_of(s, p->hash); at != NULL; at = at->next) {
+        if (at != p && has_name(at, &id)) {
+            return false;
+        }
+    }
+    return true;
+}
+
 struct local_bucket *stripe__find(struct local_stripe *s, const struct bucket_id *id)
 {
     assert(mutex_is_held(&s->mutex));
     for (struct local_bucket *p = *head_of(s, id->hash); p != NULL; p = p->next) {
-        if (p->hash == id->hash && p->kind == id->kind && p->gateways == id->gateways &&
-            slice_equal(slice_make(p->name, p->name_len), id->name) && has_rules(p, id->rules)) {
+        if (has_name(p, id) && p->gateways == id->gateways && has_rules(p, id->rules)) {
             return p;
         }
     }
@@ -138,7 +179,8 @@ struct local_bucket *stripe__bucket_new(const struct bucket_id *id, const struct
     const size_t rules_bytes = is_own ? 0 : id->rules->len * sizeof(struct limit_rule);
     const bool is_leased = id->gateways > 1;
     const size_t states_bytes = account__size(id->rules->rules, id->rules->len, is_leased);
-    struct local_bucket *p = mem_calloc(1, sizeof(*p) + states_bytes + rules_bytes + id->name.len);
+    const size_t counts_bytes = states_bytes + id->rules->len * sizeof(uint64_t);
+    struct local_bucket *p = mem_calloc(1, sizeof(*p) + counts_bytes + rules_bytes + id->name.len);
     if (p == NULL) {
         return NULL;
     }
@@ -146,14 +188,15 @@ struct local_bucket *stripe__bucket_new(const struct bucket_id *id, const struct
     p->kind = id->kind;
     p->gateways = id->gateways;
     p->name_len = id->name.len;
-    p->name = (char *)p->states + states_bytes + rules_bytes;
+    p->forgiven = (void *)(p->states + states_bytes);
+    p->name = (char *)p->states + counts_bytes + rules_bytes;
     p->account = (struct account){ .is_leased = is_leased,
                                    .has_calendar = account__has_calendar(id->rules),
                                    .rules = own->rules,
                                    .rules_len = id->rules->len,
                                    .states = p->states };
     if (!is_own) {
-        p->account.rules = memcpy(p->states + states_bytes, id->rules->rules, rules_bytes);
+        p->account.rules = memcpy(p->states + counts_bytes, id->rules->rules, rules_bytes);
     }
     if (id->name.len > 0) {
         memcpy(p->name, id->name.data, id->name.len);
@@ -190,10 +233,29 @@ void stripe__changed(struct local_stripe *s, struct local_bucket *p)
     stripe__set_due(s, p, DUE_FORGET, account__full_at_ns(&p->account));
 }
 
+/* The account in force stays as long as its siblings, or it would inherit from them again. One
+ * whose budgets are kept elsewhere stays while it knows this process's part of their usage. */
+static bool stays(struct local_stripe *s, const struct local_bucket *p)
+{
+    if (p->has_siblings && p->standing == STANDING_IN_FORCE && !stripe__is_alone(s, p)) {
+        return true;
+    }
+    if (p->kind == LIMIT_GUEST || !(p->account.is_leased || p->account.has_calendar)) {
+        return false;
+    }
+    return (p->standing == STANDING_RETIRED ||
+            atomic_load_explicit(s->count, memory_order_relaxed) < s->spare_below) &&
+           account__has_usage(&p->account, s->latest_ns);
+}
+
 void stripe__forget_due(struct local_stripe *s)
 {
     for (struct local_bucket *p; (p = stripe__first_due(s, DUE_FORGET, s->latest_ns)) != NULL;) {
-        forget(s, p);
+        if (stays(s, p) && s->latest_ns < LIMIT_AT_NEVER - STAYS_NS) {
+            stripe__set_due(s, p, DUE_FORGET, s->latest_ns + STAYS_NS);
+        } else {
+            forget(s, p);
+        }
     }
     heap_first_changed(s);
 }

@@ -30,6 +30,13 @@ enum bucket_due {
     DUES_LEN
 };
 
+/* The earliest times at which something is due. */
+#define DUE_FIRST_NS 0
+#define DUE_AT_ONCE_NS 1
+
+/* Of an account among those of its name (rule_change.h). */
+enum account_standing { STANDING_IN_FORCE, STANDING_NEW, STANDING_RETIRED };
+
 struct local_bucket {
     struct local_bucket *next; /* in its chain */
     uint64_t hash;
@@ -38,6 +45,15 @@ struct local_bucket {
     uint64_t due_ns[DUES_LEN]; /* LIMIT_AT_NEVER: not by itself */
     size_t heap_at[DUES_LEN];
     struct share_claim claim; /* of a guest, in the place of one of `count` */
+    uint64_t epoch;      /* of the latest change of the name's rules */
+    uint64_t begun_ns;   /* It counts nothing that was used before. */
+    uint64_t retired_ns; /* if it is retired; 0: it counts nothing for its siblings */
+    uint64_t turn;       /* An account that was retired later has a higher one. */
+    /* For each rule, the usage that it had no room to inherit. Refunds come out of this first. It
+     * lies behind the states. */
+    uint64_t *forgiven;
+    enum account_standing standing;
+    bool has_siblings; /* It may stay set after they are gone. */
     enum limit_kind kind;
     size_t name_len;
     char *name;             /* behind the account */
@@ -48,10 +64,12 @@ struct local_bucket {
 struct local_stripe {
     _Alignas(64) struct mutex mutex;
     atomic_size_t *count; /* of accounts but guests, over several stripes */
+    size_t spare_below;   /* While `count` is lower, accounts stay only to remember their usage. */
     /* Set under the lock, read without it: when the first account may be forgotten. */
     _Atomic uint64_t first_due_ns;
     /* guarded by mutex */
     uint64_t latest_ns; /* no earlier time is believed in */
+    uint64_t turns;     /* accounts that were retired */
     size_t heads_len;   /* a power of two */
     struct local_bucket **heads;
     struct local_bucket **heaps[DUES_LEN]; /* of all accounts; what is due first is the first */
@@ -70,6 +88,11 @@ void stripe__release(struct local_stripe *s);
 struct local_bucket *stripe__bucket_new(const struct bucket_id *id, const struct limit_rules *own);
 /* NULL: there is none. */
 struct local_bucket *stripe__find(struct local_stripe *s, const struct bucket_id *id);
+/* Returns the name's account after `p`, under any rules, or its first if `p` is NULL. */
+struct local_bucket *stripe__next_named(struct local_stripe *s, const struct bucket_id *id,
+                                        const struct local_bucket *p);
+/* Returns whether the name has no other account. */
+bool stripe__is_alone(struct local_stripe *s, const struct local_bucket *p);
 struct local_bucket *stripe__find_serial(struct local_stripe *s, uint64_t hash, uint64_t serial);
 /* Room for one more; false when there is no memory. */
 bool stripe__reserve(struct local_stripe *s);
@@ -82,7 +105,10 @@ struct local_bucket *stripe__first_due(struct local_stripe *s, enum bucket_due w
                                        uint64_t now_ns);
 void stripe__set_due(struct local_stripe *s, struct local_bucket *p, enum bucket_due what,
                      uint64_t at_ns);
-/* Forgets those that are full by now, and lowers `count` or gives their claims back. */
+/* Has the account report to owners and to the ledger at that time, if not earlier. */
+void stripe__report_by(struct local_stripe *s, struct local_bucket *p, uint64_t at_ns);
+/* Forgets those that are full by now, unless a change of rules may need them, and lowers `count` or
+ * gives their claims back. */
 void stripe__forget_due(struct local_stripe *s);
 
 #endif

@@ -104,6 +104,12 @@ static uint64_t bucket_left(const struct limit_rule *rule, const void *state, ui
     return left;
 }
 
+static uint64_t bucket_used(const struct limit_rule *rule, const void *state, uint64_t now_ns)
+{
+    const grains token = grains_of(rule, 1);
+    return (uint64_t)((missing_at(rule, state, now_ns) + token - 1) / token);
+}
+
 static uint64_t bucket_full_at_ns(const struct limit_rule *rule, const void *state)
 {
     const struct bucket *b = state;
@@ -142,7 +148,7 @@ static uint64_t queue_wait_ns(const struct limit_rule *rule, const void *state, 
 
 #define BUCKET                                                                               \
     .state_size = bucket_state_size, .ready_at_ns = bucket_ready_at_ns, .take = bucket_take, \
-    .give = bucket_give, .left = bucket_left, .full_at_ns = bucket_full_at_ns
+    .give = bucket_give, .left = bucket_left, .full_at_ns = bucket_full_at_ns, .used = bucket_used
 
 const struct limit_algorithm limit_token_bucket = { .name = "token_bucket", BUCKET };
 const struct limit_algorithm limit_leaky_bucket = { .name = "leaky_bucket", BUCKET };

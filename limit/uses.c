@@ -48,7 +48,8 @@ static struct limit_use *find_place(struct limit_uses *uses, struct slice who,
 void limit_uses_add(struct limit_uses *uses, struct slice who, const struct limit_use *use)
 {
     assert(uses->max > 0 && who.len <= LIMIT_TENANT_MAX);
-    if (part_of(use) <= uses->least || !is_wanted(uses->tenant, who)) {
+    if (part_of(use) <= uses->least || !is_wanted(uses->tenant, who) ||
+        (uses->is_in_force != NULL && !uses->is_in_force(uses->arg, who, use))) {
         return;
     }
     struct limit_use *place = find_place(uses, who, use);

@@ -26,18 +26,21 @@ struct limit_use {
     uint64_t reset_after_ms;
 };
 
-/* The caller sets the first three, and zeroes the rest. */
+/* The caller sets the first five, and zeroes the rest. */
 struct limit_uses {
     struct slice tenant; /* only this name and those below it, "ada/.."; empty: all */
     struct limit_use *list;
     size_t max; /* 1.. */
+    /* Returns whether the name has the use's rule today. NULL: it has any. */
+    bool (*is_in_force)(const void *arg, struct slice who, const struct limit_use *use);
+    const void *arg;
     size_t len;
     double least; /* part that any in a full list has used */
 };
 
-/* Adds the use under that name, unless nothing is used, the name is not wanted, or the list is full
- * of larger parts. Of two about the same budget, that of the better source stays, and of equal
- * sources the one with less left. */
+/* Adds the use under that name, unless nothing is used, the name is not wanted, the rule is not in
+ * force, or the list is full of larger parts. Of two about the same budget, that of the better
+ * source stays, and of equal sources the one with less left. */
 void limit_uses_add(struct limit_uses *uses, struct slice who, const struct limit_use *use);
 /* The largest part first. */
 void limit_uses_sort(struct limit_uses *uses);

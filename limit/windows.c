@@ -5,6 +5,7 @@
 #include "limit/algorithm.h"
 
 #include <assert.h>
+#include <string.h>
 
 #define USED_MAX (UINT64_C(1) << 63)
 
@@ -40,6 +41,14 @@ static enum shoal_err check_burst(const struct limit_rule *rule, struct errbuf *
                : err_set(why, SHOAL_EVALIDATION,
                          "rule \"%s\": a window has no burst beside its quota; leave burst out",
                          rule->name);
+}
+
+/* The states do not depend on the quota. */
+static void copy_windows(const struct limit_rule *rule, void *state, const struct limit_rule *from,
+                         const void *from_state)
+{
+    assert(from->window_s == rule->window_s && from->algorithm == rule->algorithm);
+    memcpy(state, from_state, from->algorithm->state_size(rule));
 }
 
 /* --- fixed window ----------------------------------------------------------------------------- */
@@ -93,9 +102,14 @@ static void fixed_give(const struct limit_rule *rule, void *state, uint64_t amou
     }
 }
 
+static uint64_t fixed_used(const struct limit_rule *rule, const void *state, uint64_t now_ns)
+{
+    return fixed_at(rule, state, now_ns).used;
+}
+
 static uint64_t fixed_left(const struct limit_rule *rule, const void *state, uint64_t now_ns)
 {
-    return limit__less(rule->quota, fixed_at(rule, state, now_ns).used);
+    return limit__less(rule->quota, fixed_used(rule, state, now_ns));
 }
 
 static uint64_t fixed_full_at_ns(const struct limit_rule *rule, const void *state)
@@ -113,6 +127,8 @@ const struct limit_algorithm limit_fixed_window = {
     .give = fixed_give,
     .left = fixed_left,
     .full_at_ns = fixed_full_at_ns,
+    .used = fixed_used,
+    .copy = copy_windows,
 };
 
 /* --- sliding counter -------------------------------------------------------------------------- */
@@ -203,13 +219,18 @@ static void sliding_give(const struct limit_rule *rule, void *state, uint64_t am
     *(struct sliding *)state = s;
 }
 
-static uint64_t sliding_left(const struct limit_rule *rule, const void *state, uint64_t now_ns)
+static uint64_t sliding_used(const struct limit_rule *rule, const void *state, uint64_t now_ns)
 {
     const struct sliding s = sliding_at(rule, state, now_ns);
     const uint64_t length = window_ns(rule);
     const wide covered = (wide)s.before * (length - into_window_ns(rule, &s, now_ns));
     const uint64_t counts = (uint64_t)(covered / length + (covered % length != 0));
-    return limit__less(limit__less(rule->quota, s.used), counts);
+    return add_used(s.used, counts);
+}
+
+static uint64_t sliding_left(const struct limit_rule *rule, const void *state, uint64_t now_ns)
+{
+    return limit__less(rule->quota, sliding_used(rule, state, now_ns));
 }
 
 static uint64_t sliding_full_at_ns(const struct limit_rule *rule, const void *state)
@@ -230,4 +251,6 @@ const struct limit_algorithm limit_sliding_counter = {
     .give = sliding_give,
     .left = sliding_left,
     .full_at_ns = sliding_full_at_ns,
+    .used = sliding_used,
+    .copy = copy_windows,
 };

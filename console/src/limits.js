@@ -9,7 +9,7 @@ const KEPT_MS = 600_000;
 const LINES_MAX = 8;
 /** The server lists so many budgets, those that are most used first. */
 const LISTED_MAX = 100;
-/** A tenant's look counts as one of its requests, so it looks less often than the operator. */
+/** The tabs of all users of a tenant share one allowance of free looks. */
 const EVERY_MS = { operator: 2000, tenant: 10_000 };
 
 /** @type {{ time: number, uses: Map<string, LimitUse> }[]} */
@@ -27,27 +27,26 @@ function shareOf(use) {
 
 /**
  * @param {string} name
- * @param {LimitUse} known the last use that was listed
- * @param {LimitUse | undefined} now
+ * @param {LimitUse} use
  */
-function row(name, { limit }, now) {
-  const share = shareOf(now);
+function row(name, use) {
+  const { limit, remaining, reset_after_ms } = use;
+  const share = shareOf(use);
   const window = limit.window_s > 0 ? ` in ${duration(limit.window_s * 1000)}` : "";
   return [
     [name, limit.dry_run && badge("plain", "dry run")],
     `${number(limit.quota)} ${limit.unit.replaceAll("_", " ")}${window}`,
     h("span.row", {}, meter(share, share > 0.95 ? "bad" : share > 0.75 ? "warn" : "good"), percent(share)),
-    number(now?.remaining ?? limit.burst),
-    now?.reset_after_ms ? duration(now.reset_after_ms) : "–",
+    number(remaining),
+    reset_after_ms ? duration(reset_after_ms) : "–",
   ];
 }
 
 /** @param {boolean} isTenant */
 function draw(isTenant) {
+  // A budget of an earlier sample may belong to a rule that is gone.
   const now = samples[samples.length - 1].uses;
-  // With a full list, a budget that is missing from it may still be in use.
-  const seen = now.size < LISTED_MAX ? new Map(samples.flatMap(({ uses }) => [...uses])) : now;
-  if (seen.size === 0) {
+  if (now.size === 0) {
     const how = !isTenant && [
       " Give a tenant limits, or start the server with ",
       h("code", {}, "--limits"),
@@ -58,9 +57,7 @@ function draw(isTenant) {
       how,
     ]);
   }
-  const budgets = [...seen].sort(
-    ([a], [b]) => shareOf(now.get(b)) - shareOf(now.get(a)) || a.localeCompare(b),
-  );
+  const budgets = [...now].sort(([a, x], [b, y]) => shareOf(y) - shareOf(x) || a.localeCompare(b));
   const drawn = budgets
     .slice(0, LINES_MAX)
     .map(([name]) => name)
@@ -70,7 +67,7 @@ function draw(isTenant) {
     name,
     points: samples.map(({ time, uses }) => [time, shareOf(uses.get(name))]),
   }));
-  const rows = budgets.map(([name, known]) => row(name, known, now.get(name)));
+  const rows = budgets.map(([name, use]) => row(name, use));
   return [
     card("Share of each budget in use", null, chart("Use of limits", series, percent, 1)),
     card(
@@ -78,12 +75,7 @@ function draw(isTenant) {
       null,
       table(["Budget", "Rule", "Used", "#Left", "#Full again in"], rows),
     ),
-    h(
-      "small",
-      {},
-      "The chart fills while this tab is open.",
-      isTenant && " Each refresh, every ten seconds, counts as a request.",
-    ),
+    h("small", {}, "The chart fills while this tab is open."),
   ];
 }
 

@@ -70,7 +70,10 @@ enum shoal_err access_find(const struct catalog_map *m, struct slice text, uint6
     const struct access_key *compared = k == NULL ? &nobody : k; /* so that it takes as long */
     digest_of(text.data, text.len, sum);
     const bool is_present = is_sum(compared->sum, sum);
-    const bool is_former = is_sum(compared->former, sum) && now_s < compared->former_until_s;
+    bool is_former = is_sum(compared->former, sum) && now_s < compared->former_until_s;
+    for (size_t i = 0; i < compared->earlier_len; i++) {
+        is_former |= is_sum(compared->earlier[i].sum, sum) && now_s < compared->earlier[i].until_s;
+    }
     if (!is_present && !is_former) {
         return err_set(why, SHOAL_ENOKEY, "Invalid API key or JWT");
     }

@@ -57,6 +57,7 @@ void caller_set_tenant(struct caller *c, const struct auth_request *request, str
                          ok);
     }
     auth__add_limits(c, arena, LIMIT_TENANT, name, t == NULL ? NULL : t->rules, ok);
+    c->who.epoch = request->map->epoch;
     c->tenant = c->who.levels[c->who.len - 1].name;
     c->zones = zones_of(t, parent, arena, ok);
     c->flow = flow_make(hash64(name.data, name.len), t == NULL ? 1 : t->weight);

@@ -24,6 +24,8 @@
 /* Hex digits. */
 #define ACCESS_ID_LEN 8
 #define ACCESS_PATTERNS_MAX 64
+/* Secrets of one key that are within their grace, besides the former one. */
+#define ACCESS_EARLIER_MAX 31
 
 enum access_right {
     ACCESS_READ,   /* of points and documents */
@@ -37,6 +39,12 @@ const char *access_right_name(enum access_right right);
 /* False: no right has that name. */
 bool access_right_find(struct slice name, enum access_right *out);
 
+/* A secret that was replaced. */
+struct access_secret {
+    char sum[DIGEST_HEX_LEN + 1];
+    uint64_t until_s; /* the end of its grace, since 1970 */
+};
+
 struct access_key {
     char id[ACCESS_ID_LEN + 1];
     char sum[DIGEST_HEX_LEN + 1];    /* of the key's text */
@@ -44,6 +52,10 @@ struct access_key {
     uint64_t former_until_s;         /* since 1970, as the next two */
     uint64_t created_s;
     uint64_t expires_s; /* 0: never */
+    /* The secrets before the former one that were still valid at the last rotation. A record has
+     * them from CLUSTER_0_7 on. */
+    struct access_secret *earlier;
+    size_t earlier_len;
     enum access_right right;
     bool all_points; /* not only those of the tenant */
     /* Names of collections in which '*' stands for any text: one after the other, each with its

@@ -79,6 +79,12 @@ static enum shoal_err take_former(struct json_reader *r, struct json_value v, vo
                                        : SHOAL_OK;
 }
 
+static const struct json_key secret_keys[] = {
+    { JSON_FIELD("sum", struct access_secret, sum), .required = true, .take = take_hex },
+    { JSON_FIELD("until", struct access_secret, until_s), .required = true },
+};
+static const struct json_type secret_type = { JSON_OBJECT_TYPE(struct access_secret, secret_keys) };
+
 static const struct json_type right_type = { JSON_WORD_TYPE(right_names) };
 static const struct json_type patterns_type = { .write = tenant_record_write_patterns,
                                                 .take = take_patterns };
@@ -87,6 +93,8 @@ static const struct json_key key_keys[] = {
     { KEY("sum", sum), .take = take_hex },
     { JSON_FIELD_BY(NULL, former_type), .take = take_former, .if_empty = JSON_LEFT_OUT,
       .is_there = has_former },
+    { JSON_FIELD_LIST("earlier", struct access_key, earlier, earlier_len, secret_type),
+      .is_checked = true, .if_empty = JSON_LEFT_OUT },
     { KEY("created", created_s) },
     { KEY("expires", expires_s) },
     { JSON_FIELD_AS("access", struct access_key, right, right_type), .required = true },
@@ -168,6 +176,12 @@ static enum shoal_err keep_members(struct catalog_tenant *t, const struct catalo
     for (const struct access_key *k = decoded->keys; t->keys_len < decoded->keys_len; k++) {
         struct access_key *copy = &t->keys[t->keys_len++];
         *copy = *k;
+        copy->earlier = NULL;
+        if (k->earlier_len > 0) {
+            copy->earlier = mem_array(k->earlier_len, sizeof(*k->earlier));
+            TRY_ALLOC(copy->earlier);
+            memcpy(copy->earlier, k->earlier, k->earlier_len * sizeof(*k->earlier));
+        }
         copy->patterns = at;
         for (const char *p = k->patterns; *keep(&at, p) != '\0';) {
             p += strlen(p) + 1;
@@ -242,6 +256,7 @@ void tenant_record_unref(struct catalog_tenant *t)
     }
     for (size_t i = 0; i < t->keys_len; i++) {
         mem_free((void *)t->keys[i].rules);
+        mem_free(t->keys[i].earlier);
     }
     mem_free((void *)t->rules);
     mem_free(t->keys);

@@ -13,19 +13,23 @@
 /* A command says what it is this early, also with a number (catalog_done.h). */
 #define HEAD_BYTES 64
 
-/* The numbers of all asks are one list. The shares are a list of their own, which earlier versions
- * neither send nor read. */
+/* The numbers of all asks are one list. The shares and the formers are lists of their own, which
+ * earlier versions neither send nor read. */
 struct lend_command {
     uint64_t numbers[ASK_LEN * LEDGER_ASKS_MAX];
     size_t numbers_len;
     uint64_t shares[LEDGER_ASKS_MAX];
     size_t shares_len;
+    uint64_t formers[LEDGER_FORMERS * LEDGER_ASKS_MAX];
+    size_t formers_len;
 };
 
 static const struct json_key lend_keys[] = {
     { JSON_FIELD_ARRAY("asks", struct lend_command, numbers, numbers_len, json_u64_type),
       .required = true },
     { JSON_FIELD_ARRAY("shares", struct lend_command, shares, shares_len, json_u64_type),
+      .is_checked = true },
+    { JSON_FIELD_ARRAY("formers", struct lend_command, formers, formers_len, json_u64_type),
       .is_checked = true },
 };
 static const struct json_type lend_type = { JSON_OBJECT_TYPE(struct lend_command, lend_keys) };
@@ -45,10 +49,12 @@ enum shoal_err directory_lend(struct directory *d, const struct ledger_ask *asks
                                             a->owed,   a->need,   a->want,  a->some };
         memcpy(&lend.numbers[i * ASK_LEN], numbers, sizeof(numbers));
         lend.shares[i] = a->share;
+        memcpy(&lend.formers[i * LEDGER_FORMERS], a->formers, sizeof(a->formers));
     }
     TRY(JSON_BUILD(&command, KV("do", "lend"),
                    KV_LIST("asks", lend.numbers, len * ASK_LEN, json_u64_type),
-                   KV_LIST("shares", lend.shares, len, json_u64_type)));
+                   KV_LIST("shares", lend.shares, len, json_u64_type),
+                   KV_LIST("formers", lend.formers, len * LEDGER_FORMERS, json_u64_type)));
     TRY(directory__change(d, buf_slice(&command), deadline_ns, &answer, why));
     if (answer.grants_len != len) {
         return err_set(why, SHOAL_EPROTO, "the catalog has not answered to each ask for a quota");
@@ -99,9 +105,11 @@ static enum shoal_err read_asks(struct slice command, struct ledger_ask *asks, s
     }
     for (size_t i = 0; i < *len; i++) {
         const uint64_t *n = &lend.numbers[i * ASK_LEN];
-        asks[i] = (struct ledger_ask){ n[0], n[1],      n[2],
-                                       n[3], n[4],      n[5],
-                                       n[6], n[7] != 0, has_shares ? lend.shares[i] : 0 };
+        asks[i] = (struct ledger_ask){ n[0], n[1], n[2], n[3], n[4], n[5], n[6], .some = n[7] != 0 };
+        if (has_shares) {
+            asks[i].share = lend.shares[i];
+            memcpy(asks[i].formers, &lend.formers[i * LEDGER_FORMERS], sizeof(asks[i].formers));
+        }
     }
     return SHOAL_OK;
 }

@@ -14,6 +14,7 @@
 #include "limit/lease_redis.h"
 #include "server/directory/problems.h"
 #include "server/limits/lease_text.h"
+#include "server/limits/rule_follower.h"
 
 #include <assert.h>
 #include <string.h>
@@ -47,6 +48,7 @@ struct lease_client {
     struct lease_client_config config;
     struct lease_owner *owner;
     struct usage_sources usage;
+    struct rule_follower follower;
     struct lease_redis *redis; /* NULL: nodes are the owners */
     struct job job;            /* It is in no group: requests need leases until the process ends. */
     struct job watch;          /* It wakes the job for each new map. */
@@ -466,6 +468,7 @@ enum shoal_err lease_client_new(const struct lease_client_config *config, struct
                                        .directory = config->directory,
                                        .peers = config->peers,
                                        .clock = config->clock };
+    TRY(usage_readers_new(config->rand, &c->usage.readers, why));
     c->job = (struct job){ .name = "limits", .run = run, .arg = c };
     c->watch = (struct job){ .name = "limits",
                              .run = wake,
@@ -478,6 +481,7 @@ enum shoal_err lease_client_new(const struct lease_client_config *config, struct
     limiter_set_lease_job(config->limiter, &c->job);
     TRY(job_start(&c->job, why));
     TRY(job_start(&c->watch, why));
+    TRY(rule_follower_start(&c->follower, &c->usage, why));
     *out = TAKE(c);
     return SHOAL_OK;
 }
@@ -492,6 +496,7 @@ void lease_client_free(struct lease_client *c)
     if (c == NULL) {
         return;
     }
+    rule_follower_stop(&c->follower);
     job_stop(&c->watch);
     job_stop(&c->job);
     limiter_set_lease_job(c->config.limiter, NULL);
@@ -504,6 +509,7 @@ void lease_client_free(struct lease_client *c)
     free_ended(c);
     lease_redis_free(c->redis);
     lease_owner_free(c->owner);
+    limiter_free(c->usage.readers);
     cond_release(&c->changed);
     mutex_release(&c->mutex);
     mem_free(c);

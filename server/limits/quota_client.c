@@ -5,6 +5,7 @@
 #include "base/mem.h"
 #include "base/thread.h"
 #include "limit/ledger.h"
+#include "server/directory/directory_version.h"
 #include "server/directory/vitals.h"
 
 /* The catalog gets time to elect a leader, but less at the end, when the whole cluster may stop. */
@@ -47,6 +48,19 @@ static void note_answer(struct quota_client *c, enum shoal_err rc, const struct 
     c->is_away = rc != SHOAL_OK;
 }
 
+/* While processes of 0.6.0 take part, all count in the budgets that those know. */
+static void use_formers_if_mixed(struct quota_client *c, size_t len)
+{
+    SCOPED(catalog_map_unref) struct catalog_map *m = directory_map(c->directory);
+    if (m->cluster_version >= CLUSTER_0_7 || directory_version(c->directory) >= CLUSTER_0_7) {
+        return;
+    }
+    for (struct ledger_ask *a = c->asks; a < c->asks + len; a++) {
+        a->budget = a->formers[0] != 0 ? a->formers[0] : a->budget;
+        a->formers[0] = 0;
+    }
+}
+
 /* Sends one batch of requests to the catalog. Returns true if there may be more. */
 static bool ask(struct quota_client *c, bool all)
 {
@@ -58,6 +72,7 @@ static bool ask(struct quota_client *c, bool all)
     if (len == 0) {
         return false;
     }
+    use_formers_if_mixed(c, len);
     const enum shoal_err rc = directory_lend(c->directory, c->asks, len,
                                              asked_ns + (all ? LAST_PATIENCE_NS : PATIENCE_NS),
                                              c->grants, &why);

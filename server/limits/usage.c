@@ -13,6 +13,55 @@
 #include <string.h>
 
 #define ARENA_BYTES_MAX WIRE_MESSAGE_MAX
+/* A look at the usage asks every node. This is enough for people and dashboards. */
+#define READERS_RULES "own_limits=requests:2/s,burst=30"
+#define READERS_MAX 10000
+
+enum shoal_err usage_readers_new(const struct rand_source *rand, struct limiter **out,
+                                 struct errbuf *why)
+{
+    struct limit_rules rules;
+    TRY(limit_rules_parse(SLICE_LIT(READERS_RULES), &rules, why));
+    const struct limiter_config config = { .rules = &rules,
+                                           .tenants_max = READERS_MAX,
+                                           .rand = rand };
+    return limiter_local_new(&config, out, why);
+}
+
+/* --- rules in force --------------------------------------------------------------------------- */
+
+struct rules_in_force {
+    const struct catalog_map *map;
+    /* Those of the gateway that lists. NULL: they are not known here, so they may be any. */
+    const struct limit_rules *defaults;
+};
+
+/* A key is "TENANT/ID". A person's name has a colon, and rules that hold while the server runs. */
+static bool key_has_rule(const struct catalog_map *m, struct slice who,
+                         const struct limit_rule *rule)
+{
+    const char *slash = memchr(who.data, '/', who.len);
+    if (slash == NULL || memchr(who.data, ':', who.len) != NULL) {
+        return true;
+    }
+    const size_t tenant_len = (size_t)(slash - who.data);
+    const struct slice id = slice_make(slash + 1, who.len - tenant_len - 1);
+    const struct catalog_tenant *t = catalog_tenants_find(m, slice_make(who.data, tenant_len));
+    const struct access_key *k = t == NULL ? NULL : catalog_tenant_key(t, id);
+    return k != NULL && limit_rules_have(k->rules, rule);
+}
+
+/* Owners and gateways that hear of a change late still count under earlier rules. */
+static bool is_in_force(const void *arg, struct slice who, const struct limit_use *use)
+{
+    const struct rules_in_force *f = arg;
+    if (use->kind == LIMIT_GUEST || use->kind == LIMIT_KEY) {
+        return use->kind == LIMIT_GUEST || key_has_rule(f->map, who, &use->rule);
+    }
+    const struct catalog_tenant *t = catalog_tenants_find(f->map, who);
+    const struct limit_rules *rules = t != NULL && t->rules != NULL ? t->rules : f->defaults;
+    return rules == NULL || limit_rules_have(rules, &use->rule);
+}
 
 /* --- what this process knows ------------------------------------------------------------------ */
 
@@ -32,7 +81,7 @@ static void add_quotas(const struct ledger_reader *r, enum limit_kind kind, cons
                                  .rule = rules->rules[i] };
         struct ledger_ask ask;
         if (ledger_name_budget(kind, who, &use.rule, r->now_s, &ask)) {
-            const uint64_t taken = catalog_ledger_taken(r->map, ask.budget, ask.ends_s);
+            const uint64_t taken = catalog_ledger_taken_of(r->map, &ask);
             use.remaining = taken < ask.quota ? ask.quota - taken : 0;
             use.reset_after_ms = (ask.ends_s - r->now_s) * 1000;
             limit_uses_add(r->uses, who, &use);
@@ -55,7 +104,6 @@ static void add_ledger(const struct usage_sources *u, const struct catalog_map *
         }
         add_quotas(&r, LIMIT_TENANT, t->name,
                    t->rules != NULL ? t->rules : limiter_rules(u->limiter));
-        add_quotas(&r, LIMIT_ORGANISATION, t->name, t->rules);
         for (size_t k = 0; k < t->keys_len; k++) {
             (void)snprintf(key, sizeof(key), "%s/%s", t->name, t->keys[k].id);
             add_quotas(&r, LIMIT_KEY, key, t->keys[k].rules);
@@ -87,7 +135,12 @@ static enum shoal_err answer(void *sources, struct rpc_call *call, struct errbuf
     }
     uses.list = arena_array(call->arena, uses.max, sizeof(*uses.list));
     TRY_ALLOC(uses.list);
-    add_own(sources, &uses);
+    const struct usage_sources *u = sources;
+    SCOPED(catalog_map_unref) struct catalog_map *m = directory_map(u->directory);
+    const struct rules_in_force in_force = { .map = m };
+    uses.is_in_force = is_in_force;
+    uses.arg = &in_force;
+    add_own(u, &uses);
     json_writer_init(&w, &text);
     json_begin_array(&w);
     for (size_t i = 0; i < uses.len; i++) {
@@ -155,6 +208,9 @@ enum shoal_err usage_gather(const struct usage_sources *u, struct limit_uses *us
     struct usage_call *calls = mem_array(m->nodes_len + 1, sizeof(*calls));
     size_t len = 0;
     TRY_ALLOC(calls);
+    const struct rules_in_force in_force = { m, limiter_rules(u->limiter) };
+    uses->is_in_force = is_in_force;
+    uses->arg = &in_force;
     for (size_t i = 0; i < m->nodes_len; i++) {
         if (!directory_is_self(u->directory, &m->nodes[i])) {
             len += begin_call(u, catalog_node_address(&m->nodes[i]).text, uses, &calls[len]);
@@ -164,6 +220,8 @@ enum shoal_err usage_gather(const struct usage_sources *u, struct limit_uses *us
     for (size_t i = 0; i < len; i++) {
         end_call(&calls[i], uses);
     }
+    uses->is_in_force = NULL;
+    uses->arg = NULL;
     limit_uses_sort(uses);
     mem_free(calls);
     return SHOAL_OK;

@@ -18,15 +18,21 @@
 /* What this process has. All of it outlives the calls. */
 struct usage_sources {
     struct limiter *limiter;
+    struct limiter *readers; /* of usage_readers_new */
     struct lease_owner *owner;
     struct directory *directory;
     struct peers *peers;
     const struct clock *clock;
 };
 
-/* Fills the list, of at most USAGE_USES_MAX, and sorts it. Waits for other nodes, for USAGE_WAIT_MS
- * at most. One that does not answer is left out: gateways go on without its budgets, too.
- * SHOAL_ENOMEM. */
+/* Makes the limiter that counts how often callers read their own usage without paying for it. It is
+ * this process's alone, and is not listed. SHOAL_ENOMEM. */
+SHOAL_MUST_CHECK enum shoal_err usage_readers_new(const struct rand_source *rand,
+                                                  struct limiter **out, struct errbuf *why);
+
+/* Fills the list, of at most USAGE_USES_MAX, with rules that are in force, and sorts it. Waits for
+ * other nodes, for USAGE_WAIT_MS at most. One that does not answer is left out: gateways go on
+ * without its budgets, too. SHOAL_ENOMEM. */
 SHOAL_MUST_CHECK enum shoal_err usage_gather(const struct usage_sources *u,
                                              struct limit_uses *uses);
 /* The call of another process for what this one knows; its owner is a struct usage_sources. */

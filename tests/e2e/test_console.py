@@ -118,4 +118,4 @@ def test_a_key_sees_its_own_budgets_and_no_others(server: Shoald) -> None:
     server.ok("POST", "/v1/limits/check", {"key": "customer"}, headers=key)
     uses = server.ok("GET", "/v1/caller/limits", headers=key)
     assert {(use["of"], use["who"], use["remaining"]) for use in uses} == {
-        ("tenant", "ada", 47), ("key", name, 18)}
+        ("tenant", "ada", 48), ("key", name, 19)}

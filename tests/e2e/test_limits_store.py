@@ -77,6 +77,24 @@ def test_servers_share_a_budget(redis: Redis, tmp_path: pathlib.Path, algorithm:
         assert BURST / 2 <= passed <= BURST
 
 
+@pytest.mark.parametrize("changed", ["s=requests:8/12h", "r=requests:8/24h,algorithm=sliding_log",
+                                     "r=requests:8/24h,algorithm=sliding_counter"])
+def test_a_changed_rule_counts_what_was_used(redis: Redis, tmp_path: pathlib.Path,
+                                             changed: str) -> None:
+    with Shoald(tmp_path / "a", args=("--limits-store", redis.url)) as server:
+        def passing(limits: str, requests: int) -> int:
+            server.ok("PATCH", "/v1/tenants/ada", {"limits": limits})
+            return sum(server.call("GET", "/collections", headers=key)[0] == 200
+                       for _ in range(requests))
+
+        server.ok("PUT", "/v1/tenants/ada")
+        key = {"api-key": server.ok("POST", "/v1/tenants/ada/keys", {})["key"]}
+        assert passing("r=requests:10/24h", 3) == 3
+        assert passing(changed, 20) == 5
+        assert passing("r=requests:10/24h", 20) == 2
+        assert passing("r=requests:10/24h,exact", 20) == 0
+
+
 def test_servers_share_places_and_a_queue(redis: Redis, tmp_path: pathlib.Path) -> None:
     args = ("--limits-store", redis.url)
     with Shoald(tmp_path / "a", args=args) as a, Shoald(tmp_path / "b", args=args) as b:

@@ -41,6 +41,9 @@ static void test_days_and_months_end_as_the_library_says(void **state)
         now_s = i % 2 == 0 ? now_s : now_s / DAY_S * DAY_S - (now_s >= DAY_S && i % 4 == 1);
         assert_int_equal(calendar_end_s(&day, now_s), end_by_library(false, now_s));
         assert_int_equal(calendar_end_s(&month, now_s), end_by_library(true, now_s));
+        assert_int_equal(calendar_begin_s(&day, now_s), now_s / DAY_S * DAY_S);
+        const uint64_t end_s = end_by_library(true, now_s);
+        assert_int_equal(calendar_begin_s(&month, end_s + now_s % (28 * DAY_S)), end_s);
     }
 }
 
@@ -185,12 +188,12 @@ static void test_what_nobody_uses_goes_back(void **state)
     static struct world w;
     begin(&w, 0);
     request(&w, 0, 1, 1);
-    assert_int_equal(w.ledger.taken[0], QUOTA / 100);
+    assert_int_equal(w.ledger.taken[0], 16);
     w.now_ns += LEDGER_IDLE_S * NS_PER_S + NS_PER_S;
     answer(&w, 0, false);
     assert_int_equal(w.ledger.taken[0], 1);
-    (void)ask(w.processes[0].limiter, "eve", 1, 0, w.now_ns + 60 * NS_PER_S);
-    assert_int_equal(limiter_tenants(w.processes[0].limiter), 1); /* ada is forgotten */
+    (void)ask(w.processes[0].limiter, "eve", 1, 0, w.now_ns + DAY_S * NS_PER_S);
+    assert_int_equal(limiter_tenants(w.processes[0].limiter), 1); /* ada is forgotten with her day */
     end(&w);
 }
 

@@ -20,7 +20,7 @@ static enum shoal_err check(struct limiter *l, enum limit_kind kind, const char 
                             const char *text, uint64_t now_ns, struct limit_decision *d)
 {
     const struct limit_rules rules = rules_of(text);
-    const struct limit_who who = { 1, { { kind, slice_from_str(name), &rules } } };
+    const struct limit_who who = { .len = 1, .levels = { { kind, slice_from_str(name), &rules } } };
     return limiter_check(l, &who, &one, now_ns, d);
 }
 

@@ -141,7 +141,7 @@ static struct limit_who who_has(const struct world *w, size_t budget)
     static const char *const names[BUDGETS] = { "s0", "s1", "s2", "s3", "s4",
                                                 "s5", "s6", "s7", "s8", "s9" };
     return (struct limit_who){
-        1, { { .name = slice_from_str(names[budget]), .rules = &w->rules[budget] } }
+        .len = 1, .levels = { { .name = slice_from_str(names[budget]), .rules = &w->rules[budget] } }
     };
 }
 
@@ -471,7 +471,7 @@ static void test_without_its_owner_a_gateway_lets_its_share_pass(void **state)
     uint64_t granted = 0;
     limiter_set_gateways(l, GATEWAYS);
     for (uint64_t ms = 0; ms < 3000; ms++) {
-        const struct limit_who who = { 1, { { .name = SLICE_LIT("t") } } };
+        const struct limit_who who = { .len = 1, .levels = { { .name = SLICE_LIT("t") } } };
         const struct limit_cost cost = { .amount = { 1 } };
         struct limit_decision d;
         assert_int_equal(limiter_check(l, &who, &cost, (1000 + ms) * NS_PER_MS, &d), SHOAL_OK);

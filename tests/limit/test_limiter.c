@@ -141,7 +141,7 @@ static void test_all_levels_agree_or_nothing_is_taken(void **state)
     assert_int_equal(limit_rules_parse(SLICE_LIT("k=requests:3/s"), &of_key, NULL), SHOAL_OK);
     const struct limit_who ada = {
         .len = 3,
-        .levels = { { .kind = LIMIT_ORGANISATION, .name = SLICE_LIT("ada"), .rules = &of_all },
+        .levels = { { .kind = LIMIT_ORGANISATION, .name = SLICE_LIT("org"), .rules = &of_all },
                     { .name = SLICE_LIT("ada") },
                     { .kind = LIMIT_KEY, .name = SLICE_LIT("ada"), .rules = &of_key } }
     };
@@ -168,29 +168,30 @@ static void test_all_levels_agree_or_nothing_is_taken(void **state)
     assert_string_equal(d.refused_by->name, "all");
     assert_int_equal(limiter_tenants(l), 4);
     /* What was taken at every level is given back at every level. */
-    struct limit_decision held = ask_levels(l, &(struct limit_who){ 1, { ada.levels[2] } }, 1);
+    struct limit_decision held = ask_levels(l, &(struct limit_who){ .len = 1, .levels = { ada.levels[2] } }, 1);
     const struct limit_cost nothing = { .amount = { 0 } };
-    limiter_settle(l, &(struct limit_who){ 1, { ada.levels[2] } }, &held.reservation, &nothing, 0);
+    limiter_settle(l, &(struct limit_who){ .len = 1, .levels = { ada.levels[2] } }, &held.reservation, &nothing, 0);
     assert_int_equal(ask_levels(l, &ada, 1).statuses[2].remaining, 1);
     limiter_free(l);
 }
 
-static void test_a_name_whose_rules_change_gets_new_buckets(void **state)
+static void test_a_name_whose_rules_change_keeps_its_usage(void **state)
 {
     (void)state;
     struct limit_rules rules;
     struct limiter *l = limiter_of("", 10);
     assert_int_equal(limit_rules_parse(SLICE_LIT("a=requests:5/s"), &rules, NULL), SHOAL_OK);
-    const struct limit_who t = { 1, { { .name = SLICE_LIT("t"), .rules = &rules } } };
+    const struct limit_who t = { .len = 1, .levels = { { .name = SLICE_LIT("t"), .rules = &rules } } };
     assert_true(limiter_has_rules(l, &t));
     const struct limit_who other = who_of("t");
     assert_false(limiter_has_rules(l, &other));
     assert_true(ask_levels(l, &t, 5).allowed);
     struct limit_rules again = rules; /* as after the catalog was read again */
-    const struct limit_who same = { 1, { { .name = SLICE_LIT("t"), .rules = &again } } };
+    const struct limit_who same = { .len = 1, .levels = { { .name = SLICE_LIT("t"), .rules = &again } } };
     assert_false(ask_levels(l, &same, 1).allowed);
-    again.rules[0].quota = 6;
-    assert_true(ask_levels(l, &same, 5).allowed);
+    again.rules[0].quota = again.rules[0].burst = 6;
+    assert_true(ask_levels(l, &same, 1).allowed);
+    assert_false(ask_levels(l, &same, 1).allowed);
     limiter_free(l);
 }
 
@@ -502,7 +503,7 @@ int main(void)
         cmocka_unit_test_teardown(test_a_debt_is_at_most_what_a_window_refills, teardown),
         cmocka_unit_test_teardown(test_an_answer_may_have_what_is_left, teardown),
         cmocka_unit_test_teardown(test_all_levels_agree_or_nothing_is_taken, teardown),
-        cmocka_unit_test_teardown(test_a_name_whose_rules_change_gets_new_buckets, teardown),
+        cmocka_unit_test_teardown(test_a_name_whose_rules_change_keeps_its_usage, teardown),
         cmocka_unit_test_teardown(test_a_refund_fills_to_the_brim_and_only_once, teardown),
         cmocka_unit_test_teardown(test_a_clock_that_stands_or_steps_back_grants_nothing, teardown),
         cmocka_unit_test_teardown(test_a_forgotten_tenant_gets_nothing_from_a_step_back, teardown),

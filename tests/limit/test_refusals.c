@@ -20,7 +20,7 @@ static size_t times_in(struct buf *text, const char *part)
 static void refuse(struct limiter *l, enum limit_kind kind, const char *name,
                    const struct limit_rules *rules)
 {
-    const struct limit_who who = { 1, { { kind, slice_from_str(name), rules } } };
+    const struct limit_who who = { .len = 1, .levels = { { kind, slice_from_str(name), rules } } };
     const struct limit_cost cost = { .amount = { [LIMIT_REQUESTS] = 2 } };
     struct limit_decision d;
     assert_int_equal(limiter_check(l, &who, &cost, 0, &d), SHOAL_OK);

@@ -77,11 +77,23 @@ static int append_costs(struct cli *cli)
     return limits_show_costs(cli);
 }
 
+/* A tenant's key may list only its own budgets. */
+static int show_all(struct cli *cli)
+{
+    static const struct cli_form own = { .route = "GET /v1/caller/limits", .listing = &uses };
+    static const struct cli_form all = { .route = "GET /v1/limits",
+                                         .listing = &uses,
+                                         .then = append_costs };
+    SCOPED(cli_reply_release) struct cli_reply caller = { 0 };
+    const bool is_tenant = cli_fetch(cli, "GET /v1/caller", NULL, &caller, NULL) == SHOAL_OK &&
+                           json_has_string(caller.result, "role", "tenant");
+    return cli_perform(cli, is_tenant ? &own : &all);
+}
+
 static const struct cli_form forms[] = {
     { "limits TENANT", .route = "GET /v1/tenants/{tenant}/limits", .listing = &uses,
       .then = append_costs },
-    { "limits [TENANT]", "shows the usage of rate limits, the highest first",
-      .route = "GET /v1/limits", .listing = &uses, .then = append_costs },
+    { "limits [TENANT]", "shows the usage of rate limits, the highest first", .run = show_all },
     { 0 },
 };
 

@@ -357,34 +357,77 @@ const struct handler list_limits_handler = {
     .run = list_limits,
 };
 
-static bool is_charged_to(const struct limit_who *who, const struct limit_use *use)
+/* A caller reads its usage for free, so that it can when a budget is empty. Beyond an allowance
+ * each look counts as a request, and is refused where no rule would bound such requests. */
+static enum shoal_err admit_reader(struct call *call)
 {
-    for (size_t i = 0; i < who->len; i++) {
-        if (who->levels[i].kind == use->kind && slice_is(who->levels[i].name, use->who)) {
-            return true;
+    static const struct limit_cost one_request = { .amount = { [LIMIT_REQUESTS] = 1 } };
+    const struct usage_sources *usage = call->service->config.usage;
+    const struct caller *payer = caller_payer(call->caller);
+    if (usage == NULL) {
+        return refuse_without_limiter(call);
+    }
+    if (!limiter_has_rules(usage->limiter, &call->caller->who)) {
+        return SHOAL_OK;
+    }
+    /* A tenant has few keys, but any number of users. */
+    const struct limit_who reader = limit_who_tenant(
+        payer->has_tenant_key ? slice_from_str(payer->name) : payer->tenant);
+    struct limit_decision allowance;
+    TRY(budget_ask(usage->readers, &reader, &one_request, call->ctx.clock, &allowance));
+    if (allowance.allowed) {
+        return SHOAL_OK;
+    }
+    struct limit_decision paid;
+    TRY(budget_ask(usage->limiter, &call->caller->who, &one_request, call->ctx.clock, &paid));
+    for (size_t i = 0; paid.allowed && i < paid.statuses_len; i++) {
+        if (!paid.statuses[i].rule->dry_run) {
+            return SHOAL_OK;
         }
     }
-    return false;
+    call->retry_after_s = (uint32_t)limit_retry_after_s(&allowance);
+    return limit_refuse(&allowance, &call->why);
+}
+
+/* Appends the uses of one level of the caller. The budget of an organisation is its tenant's. */
+static void keep_level(const struct limit_uses *from, const struct limit_level *level,
+                       struct limit_uses *to)
+{
+    const enum limit_kind kind = level->kind == LIMIT_ORGANISATION ? LIMIT_TENANT : level->kind;
+    for (size_t i = 0; i < from->len && to->len < to->max; i++) {
+        if (from->list[i].kind == kind && slice_is(level->name, from->list[i].who)) {
+            to->list[to->len] = from->list[i];
+            to->list[to->len++].kind = level->kind;
+        }
+    }
 }
 
 /* The budgets of the tenant's other keys, and of the names that it counts, are not the caller's. */
 static enum shoal_err list_own_limits(struct call *call, const void *request, void *reply)
 {
-    struct limit_uses *uses = reply;
-    size_t len = 0;
+    const struct limit_who *who = &call->caller->who;
+    struct limit_uses *out = reply;
+    struct limit_uses own = { .len = 0 };
+    struct limit_uses parents = { .len = 0 };
     (void)request;
-    TRY(gather(call, call->caller->tenant, USAGE_USES_MAX, uses));
-    for (size_t i = 0; i < uses->len; i++) {
-        if (is_charged_to(&call->caller->who, &uses->list[i])) {
-            uses->list[len++] = uses->list[i];
-        }
+    TRY(admit_reader(call));
+    TRY(gather(call, call->caller->tenant, USAGE_USES_MAX, &own));
+    if (who->len > 0 && who->levels[0].kind == LIMIT_ORGANISATION) {
+        TRY(gather(call, who->levels[0].name, USAGE_USES_MAX, &parents));
     }
-    uses->len = len;
+    out->max = (size_t)LIMIT_ASKED_MAX;
+    out->list = arena_array(call->arena, out->max, sizeof(*out->list));
+    TRY_ALLOC(out->list);
+    for (size_t i = 0; i < who->len; i++) {
+        const struct limit_level *level = &who->levels[i];
+        keep_level(level->kind == LIMIT_ORGANISATION ? &parents : &own, level, out);
+    }
+    limit_uses_sort(out);
     return SHOAL_OK;
 }
 
 const struct handler list_own_limits_handler = {
-    .summary = "Lists the usage of the rate limits of the caller's key and of its tenant.",
+    .summary = "Lists the usage of the rate limits of the caller's key, tenant and parent.",
     .reply = &usage_type,
     .run = list_own_limits,
 };

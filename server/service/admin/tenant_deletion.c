@@ -18,9 +18,8 @@
 
 /* A late write is undone within this time, even if its own has run out. */
 #define UNDO_WAIT_NS (30 * NS_PER_S)
-/* A tenant's rules count for itself, and for its children as their organisation. */
-#define BUDGETS_MAX (COST_MONTHS + (2 * LIMIT_RULES_MAX))
-static_assert(BUDGETS_MAX <= LEDGER_ASKS_MAX, "one request resets all budgets");
+/* Costs, a day and a month of each unit, and the budgets of the tenant's last rules. */
+#define BUDGETS_MAX (COST_MONTHS + (2 * LIMIT_UNITS_LEN) + ((1 + LEDGER_FORMERS) * LIMIT_RULES_MAX))
 
 /* Finds the tenant in a map that has every acknowledged change. *out is NULL if there is none. */
 static enum shoal_err find_latest(struct call *call, struct slice name,
@@ -258,21 +257,30 @@ static enum shoal_err refuse_left_points(struct call *call, struct slice tenant,
                    sweep.points, names.text, more_than(&names));
 }
 
-/* Lists the months of costs, and behind them the quotas of the present day and month. */
+/* Lists the months of costs, and behind them the quotas of the present day and month, each once. */
 static size_t list_budgets(struct call *call, struct slice tenant, const struct limit_rules *rules,
                            struct catalog_ledger_entry out[BUDGETS_MAX])
 {
-    static const enum limit_kind kinds[] = { LIMIT_TENANT, LIMIT_ORGANISATION };
     const uint64_t now_s = directory_time_s(call_directory(call), TIME_OF_QUOTAS);
     size_t len = 0;
     for (; len < COST_MONTHS; len++) {
         out[len] = cost_tally_entry(tenant, now_s, (unsigned)len, NULL);
     }
-    for (size_t i = 0; i < 2 * rules->len; i++) {
-        struct ledger_ask ask;
-        if (ledger_name_budget(kinds[i % 2], tenant, &rules->rules[i / 2], now_s, &ask)) {
-            out[len].budget = ask.budget;
-            out[len++].ends_s = ask.ends_s;
+    struct ledger_ask ask;
+    for (unsigned i = 0; i < 2 * LIMIT_UNITS_LEN; i++) { /* It may have had other rules before. */
+        const struct limit_rule first = ledger_first_rule((enum limit_unit)(i / 2), i % 2 == 1);
+        (void)ledger_name_budget(LIMIT_TENANT, tenant, &first, now_s, &ask);
+        out[len++] = (struct catalog_ledger_entry){ .budget = ask.budget, .ends_s = ask.ends_s };
+    }
+    for (size_t i = 0; i < rules->len; i++) {
+        if (!ledger_name_budget(LIMIT_TENANT, tenant, &rules->rules[i], now_s, &ask)) {
+            continue;
+        }
+        if (rules->rules[i].ordinal > 0) {
+            out[len++] = (struct catalog_ledger_entry){ ask.budget, ask.ends_s, 0 };
+        }
+        for (size_t k = 0; k < LEDGER_FORMERS; k++) {
+            out[len++] = (struct catalog_ledger_entry){ ask.formers[k], ask.ends_s, 0 };
         }
     }
     return len;
@@ -305,8 +313,9 @@ static enum shoal_err reset_usage(struct call *call, struct slice tenant, struct
             (struct ledger_ask){ .budget = e->budget, .ends_s = e->ends_s, .back = e->taken };
         asks_len += e->taken > 0;
     }
-    if (asks_len > 0) {
-        TRY(directory_lend(d, asks, asks_len, call->ctx.deadline_ns, grants, &call->why));
+    for (size_t at = 0; at < asks_len; at += LEDGER_ASKS_MAX) {
+        const size_t n = asks_len - at < LEDGER_ASKS_MAX ? asks_len - at : LEDGER_ASKS_MAX;
+        TRY(directory_lend(d, asks + at, n, call->ctx.deadline_ns, grants, &call->why));
     }
     return cost == 0
                ? SHOAL_OK

@@ -2,19 +2,24 @@
  * made or rotated it, and nowhere else. */
 #include "base/flows.h"
 #include "base/scope.h"
+#include "limit/ledger.h"
 #include "server/auth/access.h"
 #include "server/catalog/catalog_command.h"
 #include "server/catalog/tenant_record.h"
 #include "server/catalog/zones_json.h"
 #include "server/directory/directory_version.h"
 #include "server/gateway/gateway_config.h"
+#include "server/limits/rule_follower.h"
 #include "server/service/admin/tenant_deletion.h"
 #include "server/service/call.h"
 #include "server/service/call_zones.h"
+#include "server/service/service.h"
 
 /* A page lists so many tenants. */
 #define PAGE_DEFAULT 100U
 #define PAGE_MAX 1000U
+/* A change of limits waits so long for the ledger. After that the shares return by themselves. */
+#define RETURN_WAIT_NS NS_PER_S
 /* A rotated key stays valid for a week, unless the request says otherwise. */
 #define GRACE_DEFAULT_S (UINT64_C(7) * 86400)
 /* No key lives longer than a hundred years. */
@@ -254,10 +259,26 @@ const struct handler create_tenant_handler = {
     .example = "{\"limits\": \"search=requests:5/s\"}",
 };
 
+/* Waits until this gateway has returned its shares, so that a list after the reply is exact. */
+static void return_shares(struct call *call)
+{
+    const struct usage_sources *usage = call->service->config.usage;
+    SCOPED(catalog_map_unref) struct catalog_map *m = gateway_map(call->gateway);
+    const struct catalog_tenant *t = catalog_tenants_find(m, call->names[0]);
+    if (usage != NULL && t != NULL) {
+        rule_follower_tell(usage, t, m->epoch);
+        limiter_await_ledger(usage->limiter, LIMIT_TENANT, call->names[0], call->ctx.clock,
+                             clock_mono_ns(call->ctx.clock) + RETURN_WAIT_NS);
+    }
+}
+
 static enum shoal_err change_tenant(struct call *call, const void *request, void *reply)
 {
-    const enum shoal_err rc = edit_tenant(call, set_members, request, NULL);
-    return rc == SHOAL_OK ? get_tenant(call, NULL, reply) : rc;
+    TRY(edit_tenant(call, set_members, request, NULL));
+    if (((const struct tenant_request *)request)->limits.data != NULL) {
+        return_shares(call);
+    }
+    return get_tenant(call, NULL, reply);
 }
 
 const struct handler change_tenant_handler = {
@@ -386,7 +407,8 @@ struct rotate_request {
 
 static const struct json_key rotate_keys[] = {
     { JSON_FIELD_OPT("grace_s", struct rotate_request, grace_s), .max = LIFETIME_MAX_S,
-      .description = "How long the old secret stays valid; a week by default." },
+      .description = "How long the old secret stays valid; a week by default. Earlier secrets "
+                     "keep their own grace, but 0 ends all of them." },
 };
 static const struct json_type rotate_type = {
     JSON_OBJECT_TYPE(struct rotate_request, rotate_keys), .manner = JSON_OF_SETTINGS,
@@ -404,6 +426,32 @@ static struct access_key *find_key(struct call *call, const struct catalog_tenan
     return &t->keys[k - t->keys];
 }
 
+/* Moves the former secret to the earlier ones, and drops those whose grace is over. */
+static enum shoal_err keep_earlier(struct call *call, struct access_key *k, uint64_t now_s)
+{
+    struct access_secret *kept = arena_array(call->arena, k->earlier_len + 1, sizeof(*kept));
+    size_t len = 0;
+    TRY_ALLOC(kept);
+    for (size_t i = 0; i < k->earlier_len; i++) {
+        kept[len] = k->earlier[i];
+        len += now_s < kept[len].until_s;
+    }
+    memcpy(kept[len].sum, k->former, sizeof(k->former));
+    kept[len].until_s = k->former_until_s;
+    len += now_s < kept[len].until_s;
+    if (len > ACCESS_EARLIER_MAX) {
+        return err_set(&call->why, SHOAL_EVALIDATION,
+                       "%d old secrets of this key are still valid; wait until one expires, or end "
+                       "them all with a grace of 0",
+                       ACCESS_EARLIER_MAX + 1);
+    }
+    k->earlier = kept;
+    k->earlier_len = len;
+    return len == 0 ? SHOAL_OK
+                    : directory_require(call_directory(call), CLUSTER_0_7,
+                                        "a rotation within the grace of another", &call->why);
+}
+
 /* The new text gets the lifetime that the old one had, counted from now. */
 static enum shoal_err replace_key(void *arg, struct catalog_tenant *t, struct errbuf *why)
 {
@@ -417,6 +465,11 @@ static enum shoal_err replace_key(void *arg, struct catalog_tenant *t, struct er
     const uint64_t now_s = call_now_s(edit->call);
     const uint64_t lifetime_s = k->expires_s == 0 ? 0 : k->expires_s - k->created_s;
     const uint64_t until_s = now_s + ((const struct rotate_request *)edit->request)->grace_s;
+    if (until_s == now_s) { /* The key has leaked, and any of its secrets may have. */
+        k->earlier_len = 0;
+    } else {
+        TRY(keep_earlier(edit->call, k, now_s));
+    }
     memcpy(k->former, k->sum, sizeof(k->former));
     k->former_until_s = k->expires_s != 0 && k->expires_s < until_s ? k->expires_s : until_s;
     k->created_s = now_s;

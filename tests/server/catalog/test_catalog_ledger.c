@@ -40,6 +40,24 @@ static struct ledger_grant lend(struct fixture *f, struct ledger_ask ask)
     return grant;
 }
 
+static void test_a_budget_begins_with_its_formers_once(void **state)
+{
+    struct fixture *f = *state;
+    struct ledger_ask ask = ask_for(7, 1);
+    struct ledger_grant grant;
+    ask.formers[0] = 8;
+    ask.formers[1] = 9;
+    assert_int_equal(lend(f, ask_for(8, 30)).amount + lend(f, ask_for(9, 12)).amount, 42);
+    assert_int_equal(catalog_ledger_taken_of(f->map, &ask), 42);
+    struct buf late = buf_make(CATALOG_COMMAND_MAX);
+    assert_int_equal(catalog_ledger_lend(f->map, &ask, 1, TODAY - 1, &grant, &late, &f->why),
+                     SHOAL_OK);
+    assert_int_equal(lend(f, ask).left, 1000 - 43);
+    assert_int_equal(apply(f, &late), SHOAL_ECONFLICT);
+    assert_int_equal(lend(f, ask).left, 1000 - 44);
+    assert_int_equal(catalog_ledger_taken_of(f->map, &ask), 44);
+}
+
 static void test_no_more_is_lent_than_the_quota(void **state)
 {
     struct fixture *f = *state;
@@ -251,6 +269,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_no_more_is_lent_than_the_quota, setup, teardown),
         cmocka_unit_test_setup_teardown(test_nothing_is_lent_twice, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_a_budget_begins_with_its_formers_once, setup,
+                                        teardown),
         cmocka_unit_test_setup_teardown(test_entries_are_found_and_forgotten, setup, teardown),
         cmocka_unit_test_setup_teardown(test_the_guests_of_one_tenant_leave_room_for_others, setup,
                                         teardown),

@@ -1,0 +1,31 @@
+/* Rule follower: tells this process's limiter and owner of each change of limits in the catalog, so
+ * that shares return and usage moves to the new rules without waiting for a request
+ * (limit/rule_change.h).
+ *
+ * Threads: a job runs for each new map. */
+#ifndef SHOAL_SERVER_LIMITS_RULE_FOLLOWER_H
+#define SHOAL_SERVER_LIMITS_RULE_FOLLOWER_H
+
+#include "base/job.h"
+#include "server/limits/usage.h"
+
+struct rule_follower {
+    const struct usage_sources *sources;
+    struct catalog_map *followed; /* The job alone uses it. */
+    struct job job;
+};
+
+/* `f` is zeroed, and `sources` outlives it. The errors are those of job_start. */
+SHOAL_MUST_CHECK enum shoal_err rule_follower_start(struct rule_follower *f,
+                                                    const struct usage_sources *sources,
+                                                    struct errbuf *why);
+/* Waits for the job. A follower that is zeroed, or has failed to start, is fine. */
+void rule_follower_stop(struct rule_follower *f);
+
+/* Tells the limiter of the rules that the tenant has in the map of that epoch. Any thread may call
+ * this before the job does. */
+struct catalog_tenant;
+void rule_follower_tell(const struct usage_sources *sources, const struct catalog_tenant *tenant,
+                        uint64_t epoch);
+
+#endif
