@@ -7,7 +7,7 @@
 /* A portion serves so many requests, or is this part of what the process has used if that is more.
  * So a process that dies with one loses little beside the usage, however far the quota is lowered.
  */
-#define PORTION_REQUESTS 16
+#define PORTION_REQUESTS 64
 #define PORTION_OF_USED 4
 /* A portion is at most this part of the quota. */
 #define PORTIONS 100
@@ -209,7 +209,8 @@ static void calendar_estimate(void *state, uint64_t amount, bool is_settled, uin
 bool calendar_is_reporting(const void *state)
 {
     const struct calendar *c = state;
-    return c->is_asked || c->is_outdated || c->owed > 0 || c->unreported > 0 || c->refunded > 0;
+    return c->is_asked || c->is_outdated || c->owed > 0 || c->unreported > 0 || c->refunded > 0 ||
+           (c->held > 0 && c->last_ns == 0);
 }
 
 static uint64_t calendar_full_at_ns(const struct limit_rule *rule, const void *state)

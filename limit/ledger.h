@@ -48,7 +48,7 @@ struct ledger_ask {
      * fills it. 0: it is no guest. */
     uint64_t share;
     /* Release 0.6.0 counts by the rule's name: first a name's own usage, then that of a tenant's
-     * children. A budget without an entry begins with their sum. 0: there is none. */
+     * children. An empty budget begins with their sum. 0: there is none. */
     uint64_t formers[LEDGER_FORMERS];
 };
 

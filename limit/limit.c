@@ -130,6 +130,13 @@ void limiter_delete_name(struct limiter *l, enum limit_kind kind, struct slice n
     local__change(l, &cut, true, time_of(now_ns));
 }
 
+void limiter_uses_of(struct limiter *l, const struct limit_level *level, uint64_t now_ns,
+                     struct limit_uses *uses)
+{
+    const struct limit_who cut = who_of(&(struct limit_who){ .len = 1, .levels = { *level } });
+    local__uses_of(l, &cut.levels[0], time_of(now_ns), uses);
+}
+
 void limiter_uses(struct limiter *l, uint64_t now_ns, struct limit_uses *uses)
 {
     local__uses(l, time_of(now_ns), uses);

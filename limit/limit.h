@@ -108,6 +108,12 @@ struct limit_rules {
 enum limit_kind { LIMIT_KIND_LIST(LIMIT_KIND_ENUM) LIMIT_KINDS_LEN };
 #undef LIMIT_KIND_ENUM
 
+/* Returns the kind of name whose buckets a level of this kind uses. */
+static inline enum limit_kind limit_budget_kind(enum limit_kind kind)
+{
+    return kind == LIMIT_ORGANISATION ? LIMIT_TENANT : kind;
+}
+
 struct limit_level {
     enum limit_kind kind;
     struct slice name;
@@ -256,6 +262,9 @@ void limiter_delete_name(struct limiter *l, enum limit_kind kind, struct slice n
 /* Adds what names have used to the list (limit/uses.h). */
 struct limit_uses;
 void limiter_uses(struct limiter *l, uint64_t now_ns, struct limit_uses *uses);
+/* As limiter_uses for one level's name, in constant time. */
+void limiter_uses_of(struct limiter *l, const struct limit_level *level, uint64_t now_ns,
+                     struct limit_uses *uses);
 /* Those that it was made with. */
 const struct limit_rules *limiter_rules(const struct limiter *l);
 /* Places that are taken now, by tenants and by guests. */

@@ -214,7 +214,7 @@ static uint64_t hash_of(const struct limiter *l, const struct bucket_id *id)
 struct bucket_id local__id_of(const struct limiter *l, const struct limit_level *level,
                               size_t gateways)
 {
-    struct bucket_id id = { .kind = level->kind == LIMIT_ORGANISATION ? LIMIT_TENANT : level->kind,
+    struct bucket_id id = { .kind = limit_budget_kind(level->kind),
                             .name = level->name,
                             .rules = limit__rules_of(l, level),
                             .gateways = gateways };
@@ -552,24 +552,39 @@ void local__settle(struct limiter *l, const struct limit_who *who,
     wake_askers(&v);
 }
 
-void local__uses(struct limiter *l, uint64_t now_ns, struct limit_uses *uses)
+static void add_uses(const struct local_bucket *p, uint64_t now_ns, struct limit_uses *uses)
 {
     struct limit_use told[LIMIT_RULES_MAX];
+    if (p->standing == STANDING_RETIRED) {
+        return;
+    }
+    account__tell_uses(&p->account, now_ns, told);
+    for (size_t r = 0; r < p->account.rules_len; r++) {
+        told[r].kind = p->kind;
+        limit_uses_add(uses, slice_make(p->name, p->name_len), &told[r]);
+    }
+}
+
+void local__uses(struct limiter *l, uint64_t now_ns, struct limit_uses *uses)
+{
     for (size_t s = 0; s < l->stripes_len; s++) {
         struct local_stripe *stripe = &l->stripes[s];
         mutex_lock(&stripe->mutex);
         for (size_t i = 0; i < stripe->heap_len; i++) {
-            const struct local_bucket *p = stripe->heaps[DUE_FORGET][i];
-            if (p->standing == STANDING_RETIRED) {
-                continue;
-            }
-            account__tell_uses(&p->account, now_ns, told);
-            for (size_t r = 0; r < p->account.rules_len; r++) {
-                told[r].kind = p->kind;
-                limit_uses_add(uses, slice_make(p->name, p->name_len), &told[r]);
-            }
+            add_uses(stripe->heaps[DUE_FORGET][i], now_ns, uses);
         }
         mutex_unlock(&stripe->mutex);
+    }
+}
+
+void local__uses_of(struct limiter *l, const struct limit_level *level, uint64_t now_ns,
+                    struct limit_uses *uses)
+{
+    const struct bucket_id id = local__id_of(l, level, 1);
+    struct local_stripe *s = local__stripe_of(l, &id);
+    SCOPED_LOCK(&s->mutex);
+    for (const struct local_bucket *p = NULL; (p = stripe__next_named(s, &id, p)) != NULL;) {
+        add_uses(p, now_ns, uses);
     }
 }
 

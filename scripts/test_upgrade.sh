@@ -41,4 +41,4 @@ with_lock "earlier-$KEY" build_earlier
 venv=$(deps/venv.sh build tests/requirements.txt)
 SHOAL_BIN_DIR=${SHOAL_BIN_DIR:-$PWD/build/bin} SHOAL_EARLIER_SHOALD=$FINAL/shoald \
     "$venv/bin/python" -m pytest -q -rs -p no:cacheprovider --rootdir tests/e2e \
-    tests/e2e/test_upgrade.py tests/e2e/test_providers.py
+    tests/e2e/test_upgrade.py tests/e2e/test_providers.py tests/e2e/test_limit_changes.py

@@ -9,7 +9,7 @@ const KEPT_MS = 600_000;
 const LINES_MAX = 8;
 /** The server lists so many budgets, those that are most used first. */
 const LISTED_MAX = 100;
-/** The tabs of all users of a tenant share one allowance of free looks. */
+/** A tenant has many users, and each look asks every node. */
 const EVERY_MS = { operator: 2000, tenant: 10_000 };
 
 /** @type {{ time: number, uses: Map<string, LimitUse> }[]} */

@@ -6,19 +6,65 @@
 #include "server/limits/cost_tally.h"
 
 #include <stdio.h>
+#include <string.h>
 
-/* --- reading ---------------------------------------------------------------------------------- */
+#define ENTRIES_BYTES_MAX (CATALOG_LEDGER_MAX * sizeof(struct catalog_ledger_entry))
 
-/* Appends a catalog_ledger_entry for each rule of a day or a month. */
-static void add_budgets(struct buf *entries, enum limit_kind kind, const char *name,
-                        const struct limit_rules *rules, uint64_t now_s)
+/* --- the quotas of tenants -------------------------------------------------------------------- */
+
+/* Appends to `entries` what its caller needs to know of one quota. */
+typedef void quota_fn(const struct catalog_map *m, const struct ledger_ask *ask,
+                      struct buf *entries);
+
+struct quota_walk {
+    const struct catalog_map *map;
+    uint64_t now_s;
+    quota_fn *each;
+    struct buf *entries;
+};
+
+static void walk_rules(const struct quota_walk *w, enum limit_kind kind, const char *name,
+                       const struct limit_rules *rules)
 {
     for (size_t i = 0; rules != NULL && i < rules->len; i++) {
         struct ledger_ask ask;
-        if (ledger_name_budget(kind, slice_from_str(name), &rules->rules[i], now_s, &ask)) {
-            const struct catalog_ledger_entry e = { .budget = ask.budget, .ends_s = ask.ends_s };
-            (void)buf_append(entries, &e, sizeof(e));
+        if (ledger_name_budget(kind, slice_from_str(name), &rules->rules[i], w->now_s, &ask)) {
+            w->each(w->map, &ask, w->entries);
         }
+    }
+}
+
+/* Visits each rule of a day or a month that a tenant or a key has. */
+static void walk_quotas(const struct backups_config *config, const struct quota_walk *w)
+{
+    char key[CATALOG_TENANT_MAX + 1 + ACCESS_ID_LEN + 1];
+    const struct limiter *limiter = gateway_limiter(config->gateway);
+    const struct limit_rules *fallback = limiter == NULL ? NULL : limiter_rules(limiter);
+    for (size_t i = 0; i < w->map->tenants_len; i++) {
+        const struct catalog_tenant *t = w->map->tenants[i];
+        walk_rules(w, LIMIT_TENANT, t->name, t->rules != NULL ? t->rules : fallback);
+        for (size_t k = 0; k < t->keys_len; k++) {
+            (void)snprintf(key, sizeof(key), "%s/%s", t->name, t->keys[k].id);
+            walk_rules(w, LIMIT_KEY, key, t->keys[k].rules);
+        }
+    }
+}
+
+static void add_entry(struct buf *entries, uint64_t budget, uint64_t ends_s, uint64_t taken)
+{
+    const struct catalog_ledger_entry e = { .budget = budget, .ends_s = ends_s, .taken = taken };
+    (void)buf_append(entries, &e, sizeof(e));
+}
+
+/* --- reading ---------------------------------------------------------------------------------- */
+
+static void add_budgets(const struct catalog_map *m, const struct ledger_ask *ask,
+                        struct buf *entries)
+{
+    (void)m;
+    add_entry(entries, ask->budget, ask->ends_s, 0);
+    for (size_t i = 0; i < LEDGER_FORMERS && ask->formers[i] != 0; i++) {
+        add_entry(entries, ask->formers[i], ask->ends_s, 0);
     }
 }
 
@@ -36,29 +82,19 @@ static void add_costs(struct buf *entries, const struct catalog_map *m, const ch
 static enum shoal_err list_budgets(const struct backups_config *config, const struct catalog_map *m,
                                    struct buf *entries)
 {
-    char key[CATALOG_TENANT_MAX + 1 + ACCESS_ID_LEN + 1];
     const uint64_t now_s = directory_time_s(config->directory, TIME_OF_QUOTAS);
-    const struct limiter *limiter = gateway_limiter(config->gateway);
-    const struct limit_rules *fallback = limiter == NULL ? NULL : limiter_rules(limiter);
     add_costs(entries, m, "", now_s);
     for (size_t i = 0; i < m->tenants_len; i++) {
-        const struct catalog_tenant *t = m->tenants[i];
-        add_costs(entries, m, t->name, now_s);
-        add_budgets(entries, LIMIT_TENANT, t->name, t->rules != NULL ? t->rules : fallback, now_s);
-        add_budgets(entries, LIMIT_ORGANISATION, t->name, t->rules, now_s);
-        for (size_t k = 0; k < t->keys_len; k++) {
-            (void)snprintf(key, sizeof(key), "%s/%s", t->name, t->keys[k].id);
-            add_budgets(entries, LIMIT_KEY, key, t->keys[k].rules, now_s);
-        }
+        add_costs(entries, m, m->tenants[i]->name, now_s);
     }
+    walk_quotas(config, &(struct quota_walk){ m, now_s, add_budgets, entries });
     return entries->failed;
 }
 
 static enum shoal_err ask_for_tenants(const struct backups_config *config, uint64_t deadline_ns,
                                       struct catalog_map *saved, struct errbuf *why)
 {
-    SCOPED(buf_release)
-    struct buf list = buf_make(CATALOG_LEDGER_MAX * sizeof(struct catalog_ledger_entry));
+    SCOPED(buf_release) struct buf list = buf_make(ENTRIES_BYTES_MAX);
     TRY(list_budgets(config, saved, &list));
     struct catalog_ledger_entry *entries = (void *)list.data;
     const size_t len = list.len / sizeof(*entries);
@@ -82,42 +118,66 @@ enum shoal_err backup_quotas_read(const struct backups_config *config, uint64_t 
 
 /* --- restoring -------------------------------------------------------------------------------- */
 
-static enum shoal_err raise_taken(struct directory *d, const struct catalog_map *saved,
-                                  struct catalog_ledger_entry *entries, size_t len,
-                                  uint64_t deadline_ns, struct errbuf *why)
+/* Raises the cluster's budgets to the `wanted` entries. With `skips_empty`, those stay as they are
+ * of which nothing is taken. */
+static enum shoal_err raise_batch(struct directory *d, const struct catalog_ledger_entry *wanted,
+                                  size_t len, bool skips_empty, uint64_t deadline_ns,
+                                  struct errbuf *why)
 {
+    struct catalog_ledger_entry present[LEDGER_ASKS_MAX];
     struct ledger_ask asks[LEDGER_ASKS_MAX];
     struct ledger_grant grants[LEDGER_ASKS_MAX];
-    TRY(directory_read_ledger(d, entries, len, deadline_ns, why));
+    memcpy(present, wanted, len * sizeof(*wanted));
+    TRY(directory_read_ledger(d, present, len, deadline_ns, why));
     for (size_t i = 0; i < len; i++) {
-        const struct catalog_ledger_entry *e = &entries[i];
-        const uint64_t was = catalog_ledger_taken(saved, e->budget, e->ends_s);
+        const struct catalog_ledger_entry *e = &present[i];
+        const bool is_raised = wanted[i].taken > e->taken && (e->taken > 0 || !skips_empty);
         asks[i] = (struct ledger_ask){ .budget = e->budget,
                                        .ends_s = e->ends_s,
                                        .quota = UINT64_MAX,
-                                       .owed = was > e->taken ? was - e->taken : 0 };
+                                       .owed = is_raised ? wanted[i].taken - e->taken : 0 };
     }
     return directory_lend(d, asks, len, deadline_ns, grants, why);
+}
+
+static enum shoal_err raise_taken(struct directory *d, const struct buf *entries, bool skips_empty,
+                                  uint64_t deadline_ns, struct errbuf *why)
+{
+    const struct catalog_ledger_entry *wanted = (const void *)entries->data;
+    const size_t len = entries->len / sizeof(*wanted);
+    TRY(entries->failed);
+    for (size_t at = 0; at < len; at += LEDGER_ASKS_MAX) {
+        const size_t n = len - at < LEDGER_ASKS_MAX ? len - at : LEDGER_ASKS_MAX;
+        TRY(raise_batch(d, wanted + at, n, skips_empty, deadline_ns, why));
+    }
+    return SHOAL_OK;
+}
+
+/* Lists a budget whose usage the backup has only in its formers (limit/ledger.h). */
+static void add_heir(const struct catalog_map *saved, const struct ledger_ask *ask,
+                     struct buf *entries)
+{
+    const uint64_t taken = catalog_ledger_taken_of(saved, ask);
+    if (taken > catalog_ledger_taken(saved, ask->budget, ask->ends_s)) {
+        add_entry(entries, ask->budget, ask->ends_s, taken);
+    }
 }
 
 enum shoal_err backup_quotas_restore(const struct backups_config *config,
                                      const struct catalog_map *saved, uint64_t deadline_ns,
                                      struct errbuf *why)
 {
-    struct catalog_ledger_entry batch[LEDGER_ASKS_MAX];
+    SCOPED(buf_release) struct buf entries = buf_make(ENTRIES_BYTES_MAX);
     const uint64_t now_s = directory_time_s(config->directory, TIME_OF_QUOTAS);
-    const size_t len = saved->ledger == NULL ? 0 : saved->ledger->len;
-    size_t batch_len = 0;
-    enum shoal_err rc = SHOAL_OK;
-    for (size_t i = 0; i < len && rc == SHOAL_OK; i++) {
+    for (size_t i = 0; saved->ledger != NULL && i < saved->ledger->len; i++) {
         const struct catalog_ledger_entry *e = &saved->ledger->list[i];
         if (e->ends_s > now_s && e->taken > 0) {
-            batch[batch_len++] = *e;
-        }
-        if (batch_len == LEDGER_ASKS_MAX || (i + 1 == len && batch_len > 0)) {
-            rc = raise_taken(config->directory, saved, batch, batch_len, deadline_ns, why);
-            batch_len = 0;
+            add_entry(&entries, e->budget, e->ends_s, e->taken);
         }
     }
-    return rc;
+    TRY(raise_taken(config->directory, &entries, false, deadline_ns, why));
+    /* An empty budget will begin with its formers by itself, and one that is in use will not. */
+    buf_reset(&entries);
+    walk_quotas(config, &(struct quota_walk){ saved, now_s, add_heir, &entries });
+    return raise_taken(config->directory, &entries, true, deadline_ns, why);
 }

@@ -33,12 +33,6 @@ static struct catalog_ledger_entry *find(const struct catalog_ledger_entry *sort
     return len == 0 ? NULL : bsearch(&wanted, sorted, len, sizeof(wanted), compare);
 }
 
-static const struct catalog_ledger_entry *find_in(const struct catalog_map *m, uint64_t budget,
-                                                  uint64_t ends_s)
-{
-    return m->ledger == NULL ? NULL : find(m->ledger->list, m->ledger->len, budget, ends_s);
-}
-
 static uint64_t add(uint64_t a, uint64_t b)
 {
     return b < UINT64_MAX - a ? a + b : UINT64_MAX;
@@ -46,18 +40,24 @@ static uint64_t add(uint64_t a, uint64_t b)
 
 uint64_t catalog_ledger_taken(const struct catalog_map *m, uint64_t budget, uint64_t ends_s)
 {
-    const struct catalog_ledger_entry *e = find_in(m, budget, ends_s);
+    const struct catalog_ledger_entry *e =
+        m->ledger == NULL ? NULL : find(m->ledger->list, m->ledger->len, budget, ends_s);
     return e == NULL ? 0 : e->taken;
+}
+
+static uint64_t taken_of_formers(const struct catalog_map *m, const struct ledger_ask *ask)
+{
+    uint64_t taken = 0;
+    for (size_t i = 0; i < LEDGER_FORMERS && ask->formers[i] != 0; i++) {
+        taken = add(taken, catalog_ledger_taken(m, ask->formers[i], ask->ends_s));
+    }
+    return taken;
 }
 
 uint64_t catalog_ledger_taken_of(const struct catalog_map *m, const struct ledger_ask *ask)
 {
-    const struct catalog_ledger_entry *e = find_in(m, ask->budget, ask->ends_s);
-    uint64_t taken = e == NULL ? 0 : e->taken;
-    for (size_t i = 0; e == NULL && i < LEDGER_FORMERS && ask->formers[i] != 0; i++) {
-        taken = add(taken, catalog_ledger_taken(m, ask->formers[i], ask->ends_s));
-    }
-    return taken;
+    const uint64_t taken = catalog_ledger_taken(m, ask->budget, ask->ends_s);
+    return taken > 0 ? taken : taken_of_formers(m, ask);
 }
 
 static struct catalog_ledger *ledger_new(size_t len_max)
@@ -228,12 +228,12 @@ static bool admit_guest(struct ledger_draft *d, const struct ledger_ask *ask, st
     return true;
 }
 
-/* Gives a new entry the usage of its formers. The taking fills a quota of just that size, so it
- * conflicts if another command has done so first. */
+/* Gives an empty entry the usage of its formers; a mere read may have made it. The taking fills a
+ * quota of just that size, so it conflicts if another command has done so first. */
 static void begin_entry(const struct catalog_map *m, const struct ledger_ask *ask,
                         struct catalog_ledger_entry *e, struct takings *t)
 {
-    e->taken = catalog_ledger_taken_of(m, ask);
+    e->taken = taken_of_formers(m, ask);
     if (e->taken > 0) {
         const struct ledger_ask whole = { .budget = e->budget,
                                           .ends_s = e->ends_s,
@@ -252,9 +252,9 @@ enum shoal_err catalog_ledger_lend(const struct catalog_map *m, const struct led
     TRY(draft(m, now_s, &d));
     for (size_t i = 0; i < len; i++) {
         const struct ledger_ask *ask = &asks[i];
-        const bool is_new = known_entry(&d, ask->budget, ask->ends_s) == NULL;
         assert((ask->share == 0 && ask->formers[0] == 0) || len <= LEDGER_BATCH);
-        if (ask->share != 0 && is_new && !admit_guest(&d, ask, &t)) {
+        if (ask->share != 0 && known_entry(&d, ask->budget, ask->ends_s) == NULL &&
+            !admit_guest(&d, ask, &t)) {
             grants[i] = (struct ledger_grant){ .amount = 0 };
             continue;
         }
@@ -262,7 +262,7 @@ enum shoal_err catalog_ledger_lend(const struct catalog_map *m, const struct led
         if (e == NULL) {
             return refuse_full(why);
         }
-        if (ask->share == 0 && is_new) {
+        if (ask->share == 0 && e->taken == 0) {
             begin_entry(m, ask, e, &t);
         }
         settle(e, ask->back, ask->owed);

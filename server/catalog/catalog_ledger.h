@@ -38,7 +38,7 @@ struct catalog_ledger {
 
 /* 0: nothing was taken. */
 uint64_t catalog_ledger_taken(const struct catalog_map *m, uint64_t budget, uint64_t ends_s);
-/* The same of the ask's budget, or of its formers while it has no entry. */
+/* Returns what was taken of the ask's budget, or of its formers while that is nothing. */
 uint64_t catalog_ledger_taken_of(const struct catalog_map *m, const struct ledger_ask *ask);
 
 /* What each gets of what is left, and the command that gives it to them. A new guest of a

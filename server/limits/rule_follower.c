@@ -1,6 +1,7 @@
 #include "server/limits/rule_follower.h"
 
 #include "base/scope.h"
+#include "limit/ledger.h"
 #include "server/catalog/catalog_tenants.h"
 
 #include <stdio.h>
@@ -16,6 +17,20 @@ void rule_follower_tell(const struct usage_sources *sources, const struct catalo
 {
     const struct limit_level level = { LIMIT_TENANT, slice_from_str(tenant->name), tenant->rules };
     limiter_change_rules(sources->limiter, &level, epoch, clock_mono_ns(sources->clock));
+}
+
+void rule_follower_tell_deleted(const struct usage_sources *sources, struct slice tenant,
+                                uint64_t epoch)
+{
+    limiter_delete_name(sources->limiter, LIMIT_TENANT, tenant, epoch,
+                        clock_mono_ns(sources->clock));
+    lease_owner_delete_tenant(sources->owner, tenant);
+}
+
+void rule_follower_await(const struct usage_sources *sources, struct slice tenant)
+{
+    limiter_await_ledger(sources->limiter, LIMIT_TENANT, tenant, sources->clock,
+                         clock_mono_ns(sources->clock) + NS_PER_S);
 }
 
 /* The limits of a key never change, so only its end is news. */
@@ -38,9 +53,7 @@ static enum shoal_err follow_tenant(void *arg, const struct catalog_tenant *was,
     if (is != NULL && (was == NULL || strcmp(was->limits, is->limits) != 0)) {
         rule_follower_tell(u, is, change->epoch);
     } else if (is == NULL && was != NULL) {
-        const struct slice name = slice_from_str(was->name);
-        limiter_delete_name(u->limiter, LIMIT_TENANT, name, change->epoch, now_ns);
-        lease_owner_delete_tenant(u->owner, name);
+        rule_follower_tell_deleted(u, slice_from_str(was->name), change->epoch);
     }
     return SHOAL_OK;
 }

@@ -9,6 +9,8 @@
 #include "base/job.h"
 #include "server/limits/usage.h"
 
+struct catalog_tenant;
+
 struct rule_follower {
     const struct usage_sources *sources;
     struct catalog_map *followed; /* The job alone uses it. */
@@ -24,8 +26,13 @@ void rule_follower_stop(struct rule_follower *f);
 
 /* Tells the limiter of the rules that the tenant has in the map of that epoch. Any thread may call
  * this before the job does. */
-struct catalog_tenant;
 void rule_follower_tell(const struct usage_sources *sources, const struct catalog_tenant *tenant,
                         uint64_t epoch);
+/* As rule_follower_tell, for a tenant that the map of that epoch no longer has. */
+void rule_follower_tell_deleted(const struct usage_sources *sources, struct slice tenant,
+                                uint64_t epoch);
+/* Waits until this process has returned what it had borrowed under the tenant's earlier rules, but
+ * at most a second. After that the shares return by themselves. */
+void rule_follower_await(const struct usage_sources *sources, struct slice tenant);
 
 #endif

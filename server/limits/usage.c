@@ -71,10 +71,9 @@ struct ledger_reader {
     struct limit_uses *uses;
 };
 
-static void add_quotas(const struct ledger_reader *r, enum limit_kind kind, const char *name,
+static void add_quotas(const struct ledger_reader *r, enum limit_kind kind, struct slice who,
                        const struct limit_rules *rules)
 {
-    const struct slice who = slice_from_str(name);
     for (size_t i = 0; rules != NULL && i < rules->len; i++) {
         struct limit_use use = { .source = LIMIT_FROM_LEDGER,
                                  .kind = kind,
@@ -102,13 +101,25 @@ static void add_ledger(const struct usage_sources *u, const struct catalog_map *
         if (uses->tenant.len > 0 && !slice_is(uses->tenant, t->name)) {
             continue;
         }
-        add_quotas(&r, LIMIT_TENANT, t->name,
+        add_quotas(&r, LIMIT_TENANT, slice_from_str(t->name),
                    t->rules != NULL ? t->rules : limiter_rules(u->limiter));
         for (size_t k = 0; k < t->keys_len; k++) {
             (void)snprintf(key, sizeof(key), "%s/%s", t->name, t->keys[k].id);
-            add_quotas(&r, LIMIT_KEY, key, t->keys[k].rules);
+            add_quotas(&r, LIMIT_KEY, slice_from_str(key), t->keys[k].rules);
         }
     }
+}
+
+/* Returns the map of this process's copy of the catalog, which has the ledger, or NULL. */
+static struct catalog_map *map_of_copy(const struct usage_sources *u)
+{
+    struct catalog *copy = directory_borrow(u->directory);
+    if (copy == NULL) {
+        return NULL;
+    }
+    struct catalog_map *m = catalog_map_get(copy);
+    directory_give_back(u->directory);
+    return m;
 }
 
 static void add_own(const struct usage_sources *u, struct limit_uses *uses)
@@ -116,12 +127,9 @@ static void add_own(const struct usage_sources *u, struct limit_uses *uses)
     const uint64_t now_ns = clock_mono_ns(u->clock);
     lease_owner_uses(u->owner, now_ns, uses);
     limiter_uses(u->limiter, now_ns, uses);
-    struct catalog *copy = directory_borrow(u->directory);
-    if (copy != NULL) {
-        struct catalog_map *m = catalog_map_get(copy);
-        directory_give_back(u->directory);
+    SCOPED(catalog_map_unref) struct catalog_map *m = map_of_copy(u);
+    if (m != NULL) {
         add_ledger(u, m, uses);
-        catalog_map_unref(m);
     }
 }
 
@@ -201,28 +209,113 @@ static void end_call(struct usage_call *call, struct limit_uses *uses)
     call->peer.release(call->peer.arg);
 }
 
-enum shoal_err usage_gather(const struct usage_sources *u, struct limit_uses *uses)
+/* Adds what all nodes know. Each request names a tenant, and how many uses a node may send. */
+static enum shoal_err ask_all(const struct usage_sources *u, const struct catalog_map *m,
+                              const struct limit_uses *requests, size_t requests_len,
+                              struct limit_uses *uses)
 {
-    assert(uses->max <= USAGE_USES_MAX);
-    SCOPED(catalog_map_unref) struct catalog_map *m = directory_map(u->directory);
-    struct usage_call *calls = mem_array(m->nodes_len + 1, sizeof(*calls));
+    struct usage_call *calls = mem_array((m->nodes_len * requests_len) + 1, sizeof(*calls));
     size_t len = 0;
     TRY_ALLOC(calls);
-    const struct rules_in_force in_force = { m, limiter_rules(u->limiter) };
-    uses->is_in_force = is_in_force;
-    uses->arg = &in_force;
     for (size_t i = 0; i < m->nodes_len; i++) {
-        if (!directory_is_self(u->directory, &m->nodes[i])) {
-            len += begin_call(u, catalog_node_address(&m->nodes[i]).text, uses, &calls[len]);
+        for (size_t k = 0; k < requests_len && !directory_is_self(u->directory, &m->nodes[i]);
+             k++) {
+            len += begin_call(u, catalog_node_address(&m->nodes[i]).text, &requests[k],
+                              &calls[len]);
         }
     }
     add_own(u, uses);
     for (size_t i = 0; i < len; i++) {
         end_call(&calls[i], uses);
     }
-    uses->is_in_force = NULL;
-    uses->arg = NULL;
-    limit_uses_sort(uses);
     mem_free(calls);
+    return SHOAL_OK;
+}
+
+enum shoal_err usage_gather(const struct usage_sources *u, struct limit_uses *uses)
+{
+    assert(uses->max <= USAGE_USES_MAX);
+    SCOPED(catalog_map_unref) struct catalog_map *m = directory_map(u->directory);
+    const struct rules_in_force in_force = { m, limiter_rules(u->limiter) };
+    struct limit_uses found = *uses;
+    found.is_in_force = is_in_force;
+    found.arg = &in_force;
+    TRY(ask_all(u, m, uses, 1, &found));
+    uses->len = found.len;
+    limit_uses_sort(uses);
+    return SHOAL_OK;
+}
+
+/* --- a caller's own --------------------------------------------------------------------------- */
+
+/* Returns the level that is charged to the budgets of that kind and name, or NULL. */
+static const struct limit_level *find_level(const struct limit_who *who, enum limit_kind kind,
+                                            struct slice name)
+{
+    for (const struct limit_level *l = who->levels; l < who->levels + who->len; l++) {
+        if (limit_budget_kind(l->kind) == kind && slice_equal(l->name, name)) {
+            return l;
+        }
+    }
+    return NULL;
+}
+
+/* The budgets of the tenant's other keys, and of the names that it counts, are not the caller's. */
+static bool is_callers(const void *who, struct slice name, const struct limit_use *use)
+{
+    const struct limit_level *level = find_level(who, use->kind, name);
+    return level != NULL && limit_rules_have(level->rules, &use->rule);
+}
+
+static void add_levels(const struct usage_sources *u, const struct limit_who *who,
+                       struct limit_uses *uses)
+{
+    SCOPED(catalog_map_unref) struct catalog_map *m = map_of_copy(u);
+    const struct ledger_reader r = { .map = m,
+                                     .now_s = directory_time_s(u->directory, TIME_OF_QUOTAS),
+                                     .uses = uses };
+    for (const struct limit_level *l = who->levels; l < who->levels + who->len; l++) {
+        limiter_uses_of(u->limiter, l, clock_mono_ns(u->clock), uses);
+        if (m != NULL) {
+            add_quotas(&r, limit_budget_kind(l->kind), l->name, l->rules);
+        }
+    }
+}
+
+static bool may_ask_all(const struct usage_sources *u, struct slice tenant)
+{
+    static const struct limit_cost one = { .amount = { [LIMIT_REQUESTS] = 1 } };
+    const struct limit_who reader = limit_who_tenant(tenant);
+    struct limit_decision d;
+    return limiter_check(u->readers, &reader, &one, clock_mono_ns(u->clock), &d) == SHOAL_OK &&
+           d.allowed;
+}
+
+enum shoal_err usage_gather_own(const struct usage_sources *u, struct slice tenant,
+                                const struct limit_who *who, struct limit_uses *uses)
+{
+    struct limit_who own = *who;
+    struct limit_uses requests[LIMIT_LEVELS_MAX];
+    size_t requests_len = 0;
+    for (struct limit_level *l = own.levels; l < own.levels + own.len; l++) {
+        l->rules = l->rules != NULL ? l->rules : limiter_rules(u->limiter);
+        if (l->rules->len > 0) {
+            requests[requests_len++] = (struct limit_uses){ .tenant = l->name,
+                                                            .max = USAGE_USES_MAX };
+        }
+    }
+    struct limit_uses found = {
+        .list = uses->list, .max = uses->max, .is_in_force = is_callers, .arg = &own
+    };
+    add_levels(u, &own, &found);
+    if (requests_len > 0 && may_ask_all(u, tenant)) {
+        SCOPED(catalog_map_unref) struct catalog_map *m = directory_map(u->directory);
+        TRY(ask_all(u, m, requests, requests_len, &found));
+    }
+    uses->len = found.len;
+    for (struct limit_use *use = uses->list; use < uses->list + uses->len; use++) {
+        use->kind = find_level(&own, use->kind, slice_from_str(use->who))->kind;
+    }
+    limit_uses_sort(uses);
     return SHOAL_OK;
 }

@@ -25,7 +25,7 @@ struct usage_sources {
     const struct clock *clock;
 };
 
-/* Makes the limiter that counts how often callers read their own usage without paying for it. It is
+/* Makes the limiter that counts how often usage_gather_own asks the other nodes for a tenant. It is
  * this process's alone, and is not listed. SHOAL_ENOMEM. */
 SHOAL_MUST_CHECK enum shoal_err usage_readers_new(const struct rand_source *rand,
                                                   struct limiter **out, struct errbuf *why);
@@ -35,6 +35,11 @@ SHOAL_MUST_CHECK enum shoal_err usage_readers_new(const struct rand_source *rand
  * without its budgets, too. SHOAL_ENOMEM. */
 SHOAL_MUST_CHECK enum shoal_err usage_gather(const struct usage_sources *u,
                                              struct limit_uses *uses);
+/* As usage_gather, for the budgets that a caller's requests are charged to. It refuses nobody: a
+ * tenant that looks very often gets what this process knows, which costs next to nothing. */
+SHOAL_MUST_CHECK enum shoal_err usage_gather_own(const struct usage_sources *u, struct slice tenant,
+                                                 const struct limit_who *who,
+                                                 struct limit_uses *uses);
 /* The call of another process for what this one knows; its owner is a struct usage_sources. */
 extern const struct rpc usage_rpc;
 

@@ -3,15 +3,22 @@ tests/limit/test_rule_changes.c has the simulation."""
 
 from __future__ import annotations
 
+import os
 import pathlib
+import subprocess
 from collections.abc import Iterator
 
 import pytest
 from machines import cli
-from shoald import Shoald, processes, until
+from shoald import BIN, Shoald, processes, until
 
 OPERATOR = {"api-key": "the-operators-key-of-this-test"}
 ARGS = ("--api-key", OPERATOR["api-key"])
+EARLIER = os.environ.get("SHOAL_EARLIER_SHOALD")
+
+needs_0_6 = pytest.mark.skipif(
+    EARLIER is None or " 0.6." not in subprocess.check_output([EARLIER, "--version"], text=True),
+    reason="scripts/test_upgrade.sh runs it with release 0.6")
 
 
 class Tenant:
@@ -32,6 +39,14 @@ class Tenant:
                     for _ in range(requests)]
         assert set(statuses) <= {200, 429}, statuses
         return statuses.count(200)
+
+    def own(self, server=None):
+        uses = (server or self.server).ok("GET", "/v1/caller/limits", headers=self.key)
+        return [(use["of"], use["who"], use["remaining"]) for use in uses]
+
+    def known_to(self, nodes):
+        for node in nodes:
+            until(lambda n=node: n.call("GET", "/v1/caller", headers=self.key)[0] == 200, nodes)
 
     def listed(self, server=None):
         uses = (server or self.server).ok("GET", "/v1/limits", headers=OPERATOR)
@@ -90,25 +105,18 @@ def test_a_parent_and_its_children_have_one_budget(server, window):
     child = Tenant(server, f"child-{window}", "", parent=parent.name)
     assert child.passing(9) + parent.passing(9) == 3
     assert parent.listed() == [("r", 5, 0)]
-    own = server.ok("GET", "/v1/caller/limits", headers=child.key)
-    assert [(use["of"], use["who"], use["remaining"]) for use in own] == [
-        ("organisation", parent.name, 0)]
+    assert child.own() == [("organisation", parent.name, 0)]
     parent.change(f"r=requests:7/{window}")
     assert child.passing(9) + parent.passing(9) == 2
 
 
 @pytest.mark.parametrize("limits", ["requests:2/month", "bytes_read:10/h"])
-def test_a_tenant_over_its_quota_reads_its_limits_but_not_without_end(server, limits):
+def test_a_tenant_over_its_quota_reads_its_limits_however_often(server, limits):
     over = Tenant(server, "over-" + limits.split(":")[0], f"r={limits}")
     assert over.passing(9) < 9
     assert over.name in cli(server, "--api-key", over.key["api-key"], "limits")
-    looks = 0
-    while (answer := server.call("GET", "/v1/caller/limits", headers=over.key))[0] == 200:
-        assert [use["remaining"] for use in answer[1]["result"]] == [0]
-        looks += 1
-        assert looks < 1000
-    assert looks >= 29 and answer[0] == 429 and "own_limits" in str(answer)
-    until(lambda: server.call("GET", "/v1/caller/limits", headers=over.key)[0] == 200, [server])
+    for _ in range(100):  # Only the first 30 are sure to ask all nodes.
+        assert over.own() == [("tenant", over.name, 0)]
 
 
 def test_usage_and_graces_outlast_a_restart(tmp_path: pathlib.Path):
@@ -149,11 +157,70 @@ def test_each_old_secret_keeps_its_own_grace(server):
 def test_gateways_report_their_usage_without_another_request(tmp_path: pathlib.Path):
     with processes(tmp_path, 3, *ARGS) as nodes:
         ada = Tenant(nodes[0], "ada", "h=requests:500/24h; m=requests:1000000/month")
+        ada.known_to(nodes)
         for node in nodes:
-            until(lambda n=node: n.call("GET", "/v1/caller", headers=ada.key)[0] == 200, nodes)
             assert ada.passing(2, node) == 2
         ada.change("hour=requests:10/12h; m=requests:20/month; d=requests:30/day")
         for node in nodes:
             until(lambda n=node: ada.listed(n) == [("hour", 10, 4), ("m", 20, 14), ("d", 30, 24)],
                   nodes)
-        assert ada.passing(9, nodes[1]) == 4
+        child = Tenant(nodes[0], "child", "", parent="ada")
+        child.known_to(nodes)
+        assert child.own(nodes[2]) == [("organisation", "ada", left) for left in (4, 14, 24)]
+        assert ada.passing(1, nodes[1]) + child.passing(9, nodes[1]) == 4
+
+
+def earlier(folder, **more):
+    node = Shoald(folder, **more)
+    node.command[0] = EARLIER
+    return node
+
+
+@needs_0_6
+def test_a_quota_holds_through_an_upgrade(tmp_path: pathlib.Path):
+    def upgrade(node):
+        node.keep_ports()
+        node.stop()
+        node.command[0] = str(BIN / "shoald")
+        node.start()
+
+    def rotate():
+        return b.call("POST", f"{ada.path}/keys/{ada.key_id}/rotate", headers=OPERATOR)[0]
+
+    def spend(node, requests):
+        for _ in range(requests):
+            until(lambda: node.call("GET", "/collections", headers=ada.key)[0] == 200, [a, b])
+
+    with earlier(tmp_path / "a", name="a", args=ARGS) as a, \
+            earlier(tmp_path / "b", name="b", roles="gateway,node", join=a.nng, args=ARGS) as b:
+        ada = Tenant(a, "ada", "plan=requests:10/month")
+        spend(b, 2)
+        upgrade(b)
+        spend(a, 1)
+        spend(b, 2)
+        assert ada.listed(a) == [("plan", 10, 5)]
+        assert (rotate(), rotate()) == (200, 503)
+        upgrade(a)
+        until(lambda: rotate() == 200, [a, b])
+        spend(b, 1)
+        ada.change("renamed=requests:9/month")
+        assert ada.passing(9) == 3
+
+
+@needs_0_6
+def test_usage_in_an_earlier_backup_stays_used(tmp_path: pathlib.Path):
+    args = (*ARGS, "--backup-to", tmp_path / "store")
+    with earlier(tmp_path / "a", args=args) as a:
+        ada = Tenant(a, "ada", "plan=requests:10/month")
+        assert (ada.passing(3), Tenant(a, "child", "", parent="ada").passing(2)) == (3, 2)
+        a.ok("PUT", "/collections/c", {"vectors": {"size": 2, "distance": "Dot"}}, headers=OPERATOR)
+    with Shoald(tmp_path / "a", args=args) as a, \
+            Shoald(tmp_path / "g", roles="gateway", join=a.nng, args=args) as gateway:
+        ada.known_to([gateway])
+        gateway.ok("POST", "/v1/snapshots", headers=OPERATOR)
+        assert ada.passing(9, a) == 5
+    with Shoald(tmp_path / "b", args=args) as b:
+        ada = Tenant(b, "ada", "plan=requests:10/month")
+        assert ada.passing(1) == 1
+        b.ok("POST", "/v1/snapshots/latest/restore", {}, headers=OPERATOR)
+        assert ada.passing(9) == 5

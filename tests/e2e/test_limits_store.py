@@ -95,6 +95,25 @@ def test_a_changed_rule_counts_what_was_used(redis: Redis, tmp_path: pathlib.Pat
         assert passing("r=requests:10/24h,exact", 20) == 0
 
 
+def test_requests_in_progress_count_under_a_changed_rule(redis: Redis,
+                                                         tmp_path: pathlib.Path) -> None:
+    place = {"cost": {"concurrent_requests": 1}, "reserve": True}
+    with Shoald(tmp_path / "a", args=("--limits-store", redis.url)) as server:
+        def take() -> Any:
+            return server.ok("POST", "/v1/limits/check", place, headers=key)
+
+        server.ok("PUT", "/v1/tenants/ada", {"limits": "c=concurrent_requests:5"})
+        key = {"api-key": server.ok("POST", "/v1/tenants/ada/keys", {})["key"]}
+        held = [take() for _ in range(3)]
+        server.ok("PATCH", "/v1/tenants/ada", {"limits": "c=concurrent_requests:2"})
+        for one in held[:2]:
+            assert not take()["allowed"]
+            server.ok("POST", "/v1/limits/settle", {"reservation": one["reservation"], "used": {}},
+                      headers=key)
+        until(lambda: take()["allowed"], [server])
+        assert not take()["allowed"]
+
+
 def test_servers_share_places_and_a_queue(redis: Redis, tmp_path: pathlib.Path) -> None:
     args = ("--limits-store", redis.url)
     with Shoald(tmp_path / "a", args=args) as a, Shoald(tmp_path / "b", args=args) as b:

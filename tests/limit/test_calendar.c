@@ -188,7 +188,7 @@ static void test_what_nobody_uses_goes_back(void **state)
     static struct world w;
     begin(&w, 0);
     request(&w, 0, 1, 1);
-    assert_int_equal(w.ledger.taken[0], 16);
+    assert_int_equal(w.ledger.taken[0], QUOTA / 100);
     w.now_ns += LEDGER_IDLE_S * NS_PER_S + NS_PER_S;
     answer(&w, 0, false);
     assert_int_equal(w.ledger.taken[0], 1);

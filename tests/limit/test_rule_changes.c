@@ -468,8 +468,30 @@ static void test_a_killed_process_takes_little_of_a_lowered_quota(void **state)
     assert_int_equal(passing(&w, w.epoch, 3), 3);
     kill_gateway(&w, 0);
     set_rules(&w, "small=requests:5000/month");
-    assert_int_equal(passing(&w, w.epoch, 9999), 5000 - 16);
+    assert_int_equal(passing(&w, w.epoch, 9999), 5000 - 64);
     world_end(&w);
+}
+
+static void test_every_algorithm_passes_its_usage_to_every_other(void **state)
+{
+    (void)state;
+    static const char *const kinds[] = {
+        "10s,algorithm=token_bucket", "10s,algorithm=leaky_bucket",    "10s,algorithm=leaky_queue",
+        "10s,algorithm=fixed_window", "10s,algorithm=sliding_counter", "10s,algorithm=sliding_log",
+    };
+    const size_t len = sizeof(kinds) / sizeof(kinds[0]);
+    static struct world w;
+    char text[64];
+    for (size_t i = 0; i < 2 * len * len; i++) {
+        world_begin(&w, 1, 1 + (i / (len * len)));
+        (void)snprintf(text, sizeof(text), "r=requests:20/%s", kinds[i % len]);
+        set_rules(&w, text);
+        assert_int_equal(passing(&w, w.epoch, 3), 3);
+        (void)snprintf(text, sizeof(text), "r=requests:8/%s", kinds[i / len % len]);
+        set_rules(&w, text);
+        assert_int_equal(passing(&w, w.epoch, 99), 5);
+        world_end(&w);
+    }
 }
 
 static void test_a_shorter_window_counts_nothing_from_before_it(void **state)
@@ -558,6 +580,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_teardown(test_a_killed_process_takes_little_of_a_lowered_quota, teardown),
+        cmocka_unit_test_teardown(test_every_algorithm_passes_its_usage_to_every_other, teardown),
         cmocka_unit_test_teardown(test_a_shorter_window_counts_nothing_from_before_it, teardown),
         cmocka_unit_test_teardown(test_a_request_under_outdated_rules_is_charged_to_the_new_ones,
                                   teardown),

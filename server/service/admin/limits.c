@@ -325,17 +325,15 @@ static const struct json_key usage_key = { JSON_FIELD_LIST(NULL, struct limit_us
                                                            use_type) };
 static const struct json_type usage_type = { JSON_BARE_TYPE(struct limit_uses, usage_key) };
 
-static enum shoal_err gather(struct call *call, struct slice tenant, uint32_t max,
-                             struct limit_uses *out)
+static enum shoal_err begin_list(struct call *call, uint32_t max, struct limit_uses *out)
 {
     if (call->service->config.usage == NULL) {
         return refuse_without_limiter(call);
     }
-    out->tenant = tenant;
     out->max = max;
     out->list = arena_array(call->arena, max, sizeof(*out->list));
     TRY_ALLOC(out->list);
-    return usage_gather(call->service->config.usage, out);
+    return SHOAL_OK;
 }
 
 /* A path that names no tenant lists all. The catalog need not know a tenant: a JWT may name any. */
@@ -348,7 +346,10 @@ static enum shoal_err list_limits(struct call *call, const void *request, void *
         TRY(catalog_tenant_check_name(tenant, &call->why));
     }
     TRY(call_limit(call, USAGE_DEFAULT, USAGE_USES_MAX, &limit));
-    return gather(call, tenant.len > 0 ? tenant : SLICE_LIT(""), limit, reply);
+    struct limit_uses *out = reply;
+    TRY(begin_list(call, limit, out));
+    out->tenant = tenant.len > 0 ? tenant : SLICE_LIT("");
+    return usage_gather(call->service->config.usage, out);
 }
 
 const struct handler list_limits_handler = {
@@ -357,73 +358,13 @@ const struct handler list_limits_handler = {
     .run = list_limits,
 };
 
-/* A caller reads its usage for free, so that it can when a budget is empty. Beyond an allowance
- * each look counts as a request, and is refused where no rule would bound such requests. */
-static enum shoal_err admit_reader(struct call *call)
-{
-    static const struct limit_cost one_request = { .amount = { [LIMIT_REQUESTS] = 1 } };
-    const struct usage_sources *usage = call->service->config.usage;
-    const struct caller *payer = caller_payer(call->caller);
-    if (usage == NULL) {
-        return refuse_without_limiter(call);
-    }
-    if (!limiter_has_rules(usage->limiter, &call->caller->who)) {
-        return SHOAL_OK;
-    }
-    /* A tenant has few keys, but any number of users. */
-    const struct limit_who reader = limit_who_tenant(
-        payer->has_tenant_key ? slice_from_str(payer->name) : payer->tenant);
-    struct limit_decision allowance;
-    TRY(budget_ask(usage->readers, &reader, &one_request, call->ctx.clock, &allowance));
-    if (allowance.allowed) {
-        return SHOAL_OK;
-    }
-    struct limit_decision paid;
-    TRY(budget_ask(usage->limiter, &call->caller->who, &one_request, call->ctx.clock, &paid));
-    for (size_t i = 0; paid.allowed && i < paid.statuses_len; i++) {
-        if (!paid.statuses[i].rule->dry_run) {
-            return SHOAL_OK;
-        }
-    }
-    call->retry_after_s = (uint32_t)limit_retry_after_s(&allowance);
-    return limit_refuse(&allowance, &call->why);
-}
-
-/* Appends the uses of one level of the caller. The budget of an organisation is its tenant's. */
-static void keep_level(const struct limit_uses *from, const struct limit_level *level,
-                       struct limit_uses *to)
-{
-    const enum limit_kind kind = level->kind == LIMIT_ORGANISATION ? LIMIT_TENANT : level->kind;
-    for (size_t i = 0; i < from->len && to->len < to->max; i++) {
-        if (from->list[i].kind == kind && slice_is(level->name, from->list[i].who)) {
-            to->list[to->len] = from->list[i];
-            to->list[to->len++].kind = level->kind;
-        }
-    }
-}
-
-/* The budgets of the tenant's other keys, and of the names that it counts, are not the caller's. */
 static enum shoal_err list_own_limits(struct call *call, const void *request, void *reply)
 {
-    const struct limit_who *who = &call->caller->who;
     struct limit_uses *out = reply;
-    struct limit_uses own = { .len = 0 };
-    struct limit_uses parents = { .len = 0 };
     (void)request;
-    TRY(admit_reader(call));
-    TRY(gather(call, call->caller->tenant, USAGE_USES_MAX, &own));
-    if (who->len > 0 && who->levels[0].kind == LIMIT_ORGANISATION) {
-        TRY(gather(call, who->levels[0].name, USAGE_USES_MAX, &parents));
-    }
-    out->max = (size_t)LIMIT_ASKED_MAX;
-    out->list = arena_array(call->arena, out->max, sizeof(*out->list));
-    TRY_ALLOC(out->list);
-    for (size_t i = 0; i < who->len; i++) {
-        const struct limit_level *level = &who->levels[i];
-        keep_level(level->kind == LIMIT_ORGANISATION ? &parents : &own, level, out);
-    }
-    limit_uses_sort(out);
-    return SHOAL_OK;
+    TRY(begin_list(call, LIMIT_ASKED_MAX, out));
+    return usage_gather_own(call->service->config.usage, call->caller->tenant, &call->caller->who,
+                            out);
 }
 
 const struct handler list_own_limits_handler = {

@@ -10,6 +10,7 @@
 #include "server/directory/vitals.h"
 #include "server/gateway/gateway_config.h"
 #include "server/limits/cost_tally.h"
+#include "server/limits/rule_follower.h"
 #include "server/module.h"
 #include "server/service/admin/erasure.h"
 #include "server/service/service.h"
@@ -286,6 +287,17 @@ static size_t list_budgets(struct call *call, struct slice tenant, const struct 
     return len;
 }
 
+/* The rule follower may never see a map without the tenant, if its name is used again at once. */
+static void forget_usage(struct call *call, struct slice tenant)
+{
+    const struct usage_sources *usage = call->service->config.usage;
+    SCOPED(catalog_map_unref) struct catalog_map *m = gateway_map(call->gateway);
+    if (usage != NULL && catalog_tenants_find(m, tenant) == NULL) {
+        rule_follower_tell_deleted(usage, tenant, m->epoch);
+        rule_follower_await(usage, tenant);
+    }
+}
+
 /* The operator can bill a deleted tenant until its name is used again. */
 static enum shoal_err reset_usage(struct call *call, struct slice tenant, struct slice limits)
 {
@@ -302,6 +314,7 @@ static enum shoal_err reset_usage(struct call *call, struct slice tenant, struct
     if (tally != NULL) {
         TRY(cost_tally_flush(tally, call->ctx.deadline_ns, &call->why));
     }
+    forget_usage(call, tenant);
     const bool has_default = own.len == 0 && limiter != NULL;
     const size_t len = list_budgets(call, tenant, has_default ? limiter_rules(limiter) : &own,
                                     entries);

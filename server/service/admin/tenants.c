@@ -2,7 +2,6 @@
  * made or rotated it, and nowhere else. */
 #include "base/flows.h"
 #include "base/scope.h"
-#include "limit/ledger.h"
 #include "server/auth/access.h"
 #include "server/catalog/catalog_command.h"
 #include "server/catalog/tenant_record.h"
@@ -18,8 +17,6 @@
 /* A page lists so many tenants. */
 #define PAGE_DEFAULT 100U
 #define PAGE_MAX 1000U
-/* A change of limits waits so long for the ledger. After that the shares return by themselves. */
-#define RETURN_WAIT_NS NS_PER_S
 /* A rotated key stays valid for a week, unless the request says otherwise. */
 #define GRACE_DEFAULT_S (UINT64_C(7) * 86400)
 /* No key lives longer than a hundred years. */
@@ -267,8 +264,7 @@ static void return_shares(struct call *call)
     const struct catalog_tenant *t = catalog_tenants_find(m, call->names[0]);
     if (usage != NULL && t != NULL) {
         rule_follower_tell(usage, t, m->epoch);
-        limiter_await_ledger(usage->limiter, LIMIT_TENANT, call->names[0], call->ctx.clock,
-                             clock_mono_ns(call->ctx.clock) + RETURN_WAIT_NS);
+        rule_follower_await(usage, call->names[0]);
     }
 }
 
