@@ -88,7 +88,7 @@ uint64_t calendar_end_s(const struct limit_rule *rule, uint64_t now_s)
 
 uint64_t calendar_begin_s(const struct limit_rule *rule, uint64_t now_s)
 {
-    /* No period is longer than the rule's window, so the second before this is in an earlier one. */
+    /* No period is longer than the window, so the second before this is in an earlier one. */
     const uint64_t before_s = limit__less(calendar_end_s(rule, now_s), rule->window_s);
     return before_s == 0 ? 0 : calendar_end_s(rule, before_s - 1);
 }
@@ -168,9 +168,8 @@ static void calendar_take(const struct limit_rule *rule, void *state, uint64_t a
 /* Returns whether the state counts the present period, also before the ledger's first answer. */
 static bool is_counting(const struct limit_rule *rule, const struct calendar *c, uint64_t now_ns)
 {
-    return c->ends_ns != 0
-               ? !is_over(c, now_ns)
-               : c->begins_ns != 0 && now_ns < c->begins_ns + rule->window_s * NS_PER_S;
+    return c->ends_ns != 0 ? !is_over(c, now_ns)
+                           : c->begins_ns != 0 && now_ns < c->begins_ns + rule->window_s * NS_PER_S;
 }
 
 static void calendar_give(const struct limit_rule *rule, void *state, uint64_t amount,

@@ -402,7 +402,8 @@ bool leased_ask(const struct limit_rule *rule, void *state, uint64_t now_ns, str
     if (s->is_asked) {
         lose_owner(s);
     }
-    s->is_away = s->is_away && now_ns < leased_full_at_ns(rule, s); /* An idle state asks nothing. */
+    /* An idle state asks nothing, so it would never learn that the owner is back. */
+    s->is_away = s->is_away && now_ns < leased_full_at_ns(rule, s);
     if (s->is_away && now_ns < s->asked_ns + 2 * ASK_NS) {
         return false; /* once in a while is enough */
     }

@@ -5,12 +5,12 @@
  * Every process borrows from it in portions, which grow with its usage up to a hundredth of the
  * quota, and lets requests pass from these in its own memory. What is borrowed counts as taken, in
  * the ledger, before it is used. So never more passes than the quota, in all processes together,
- * whoever dies; and who dies loses what it had borrowed, which is at most LEDGER_HELD_PERCENT of the
- * quota. It gives back what nobody wants for LEDGER_IDLE_S, what it has of a rule that changes, and
- * all when it is told to end.
+ * whoever dies; and who dies loses what it had borrowed, which is at most LEDGER_HELD_PERCENT of
+ * the quota. It gives back what nobody wants for LEDGER_IDLE_S, what it has of a rule that changes,
+ * and all when it is told to end.
  *
- * The budget of a tenant or a key belongs to a unit and a period, whatever the rule's name and quota
- * are. So its usage outlasts a change of either.
+ * The budget of a tenant or a key belongs to a unit and a period, whatever the rule's name and
+ * quota are. So its usage outlasts a change of either.
  *
  * Days and months are those of UTC, by the clock of the process that asks. Each has an entry of its
  * own, so that clocks which differ a little move a few requests to the day before, and no more.

@@ -167,8 +167,8 @@ void limiter_await_ledger(struct limiter *l, enum limit_kind kind, struct slice 
                           const struct clock *clock, uint64_t until_ns)
 {
     const struct bucket_id id = local__id_of(l, &(struct limit_level){ kind, name, NULL }, 1);
-    for (uint64_t seen = limiter_answers(l); is_reporting(l, &id) && clock_mono_ns(clock) < until_ns;
-         seen = limiter_answers(l)) {
+    for (uint64_t seen = limiter_answers(l);
+         is_reporting(l, &id) && clock_mono_ns(clock) < until_ns; seen = limiter_answers(l)) {
         limiter_await(l, clock, seen, until_ns);
     }
 }

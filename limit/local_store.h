@@ -61,7 +61,8 @@ void local__settle(struct limiter *l, const struct limit_who *who,
                    const struct limit_reservation *reservation, const struct limit_cost *actual,
                    uint64_t now_ns);
 /* As limiter_change_rules, or with `is_deleted` as limiter_delete_name. */
-void local__change(struct limiter *l, const struct limit_who *who, bool is_deleted, uint64_t now_ns);
+void local__change(struct limiter *l, const struct limit_who *who, bool is_deleted,
+                   uint64_t now_ns);
 void local__uses(struct limiter *l, uint64_t now_ns, struct limit_uses *uses);
 void local__uses_of(struct limiter *l, const struct limit_level *level, uint64_t now_ns,
                     struct limit_uses *uses);

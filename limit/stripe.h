@@ -45,10 +45,10 @@ struct local_bucket {
     uint64_t due_ns[DUES_LEN]; /* LIMIT_AT_NEVER: not by itself */
     size_t heap_at[DUES_LEN];
     struct share_claim claim; /* of a guest, in the place of one of `count` */
-    uint64_t epoch;      /* of the latest change of the name's rules */
-    uint64_t begun_ns;   /* It counts nothing that was used before. */
-    uint64_t retired_ns; /* if it is retired; 0: it counts nothing for its siblings */
-    uint64_t turn;       /* An account that was retired later has a higher one. */
+    uint64_t epoch;           /* of the latest change of the name's rules */
+    uint64_t begun_ns;        /* It counts nothing that was used before. */
+    uint64_t retired_ns;      /* if it is retired; 0: it counts nothing for its siblings */
+    uint64_t turn;            /* An account that was retired later has a higher one. */
     /* For each rule, the usage that it had no room to inherit. Refunds come out of this first. It
      * lies behind the states. */
     uint64_t *forgiven;

@@ -105,7 +105,8 @@ static enum shoal_err read_asks(struct slice command, struct ledger_ask *asks, s
     }
     for (size_t i = 0; i < *len; i++) {
         const uint64_t *n = &lend.numbers[i * ASK_LEN];
-        asks[i] = (struct ledger_ask){ n[0], n[1], n[2], n[3], n[4], n[5], n[6], .some = n[7] != 0 };
+        asks[i] =
+            (struct ledger_ask){ n[0], n[1], n[2], n[3], n[4], n[5], n[6], .some = n[7] != 0 };
         if (has_shares) {
             asks[i].share = lend.shares[i];
             memcpy(asks[i].formers, &lend.formers[i * LEDGER_FORMERS], sizeof(asks[i].formers));

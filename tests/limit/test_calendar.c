@@ -193,7 +193,7 @@ static void test_what_nobody_uses_goes_back(void **state)
     answer(&w, 0, false);
     assert_int_equal(w.ledger.taken[0], 1);
     (void)ask(w.processes[0].limiter, "eve", 1, 0, w.now_ns + DAY_S * NS_PER_S);
-    assert_int_equal(limiter_tenants(w.processes[0].limiter), 1); /* ada is forgotten with her day */
+    assert_int_equal(limiter_tenants(w.processes[0].limiter), 1); /* ada's day is over */
     end(&w);
 }
 

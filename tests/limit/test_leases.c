@@ -140,9 +140,9 @@ static struct limit_who who_has(const struct world *w, size_t budget)
 {
     static const char *const names[BUDGETS] = { "s0", "s1", "s2", "s3", "s4",
                                                 "s5", "s6", "s7", "s8", "s9" };
-    return (struct limit_who){
-        .len = 1, .levels = { { .name = slice_from_str(names[budget]), .rules = &w->rules[budget] } }
-    };
+    return (struct limit_who){ .len = 1,
+                               .levels = { { .name = slice_from_str(names[budget]),
+                                             .rules = &w->rules[budget] } } };
 }
 
 /* Ends requests whose time is over. Those of a gateway that was killed have ended with it. */

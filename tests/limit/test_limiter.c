@@ -168,9 +168,11 @@ static void test_all_levels_agree_or_nothing_is_taken(void **state)
     assert_string_equal(d.refused_by->name, "all");
     assert_int_equal(limiter_tenants(l), 4);
     /* What was taken at every level is given back at every level. */
-    struct limit_decision held = ask_levels(l, &(struct limit_who){ .len = 1, .levels = { ada.levels[2] } }, 1);
+    struct limit_decision held = ask_levels(
+        l, &(struct limit_who){ .len = 1, .levels = { ada.levels[2] } }, 1);
     const struct limit_cost nothing = { .amount = { 0 } };
-    limiter_settle(l, &(struct limit_who){ .len = 1, .levels = { ada.levels[2] } }, &held.reservation, &nothing, 0);
+    limiter_settle(l, &(struct limit_who){ .len = 1, .levels = { ada.levels[2] } },
+                   &held.reservation, &nothing, 0);
     assert_int_equal(ask_levels(l, &ada, 1).statuses[2].remaining, 1);
     limiter_free(l);
 }
@@ -181,13 +183,15 @@ static void test_a_name_whose_rules_change_keeps_its_usage(void **state)
     struct limit_rules rules;
     struct limiter *l = limiter_of("", 10);
     assert_int_equal(limit_rules_parse(SLICE_LIT("a=requests:5/s"), &rules, NULL), SHOAL_OK);
-    const struct limit_who t = { .len = 1, .levels = { { .name = SLICE_LIT("t"), .rules = &rules } } };
+    const struct limit_who t = { .len = 1,
+                                 .levels = { { .name = SLICE_LIT("t"), .rules = &rules } } };
     assert_true(limiter_has_rules(l, &t));
     const struct limit_who other = who_of("t");
     assert_false(limiter_has_rules(l, &other));
     assert_true(ask_levels(l, &t, 5).allowed);
     struct limit_rules again = rules; /* as after the catalog was read again */
-    const struct limit_who same = { .len = 1, .levels = { { .name = SLICE_LIT("t"), .rules = &again } } };
+    const struct limit_who same = { .len = 1,
+                                    .levels = { { .name = SLICE_LIT("t"), .rules = &again } } };
     assert_false(ask_levels(l, &same, 1).allowed);
     again.rules[0].quota = again.rules[0].burst = 6;
     assert_true(ask_levels(l, &same, 1).allowed);

@@ -236,8 +236,9 @@ static void check_charges(struct world *w)
     const uint64_t most = used + w->used_by_dead + w->lent_to_dead;
     struct ledger_ask ask;
     if (ledger_name_budget(LIMIT_TENANT, TENANT, &rules[0], wall_s(w), &ask)) {
-        /* A gateway may hold a portion of this quota and its refunds, but none of an earlier one. */
-        const uint64_t lent = (ask.quota * LEDGER_HELD_PERCENT / 100) + ((rules[1].quota + 2) * ESTIMATE_MAX);
+        /* A gateway may hold a portion of this quota and its refunds, but no earlier one. */
+        const uint64_t lent = (ask.quota * LEDGER_HELD_PERCENT / 100) +
+                              ((rules[1].quota + 2) * ESTIMATE_MAX);
         const uint64_t taken = *taken_of(w, ask.budget);
         expect(w, taken <= most + (w->gateways_len * lent), "a share stays lent", taken, most);
     }
@@ -268,7 +269,8 @@ static void kill_gateway(struct world *w, size_t g)
     }
     struct lease_place lease_places[BATCH];
     struct lease_ask returns[BATCH];
-    const size_t returns_len = limiter_lease_asks(l, w->now_ns + NS_PER_S, lease_places, returns, BATCH);
+    const size_t returns_len = limiter_lease_asks(l, w->now_ns + NS_PER_S, lease_places, returns,
+                                                  BATCH);
     for (const struct lease_ask *a = returns; a < returns + returns_len; a++) {
         w->lent_to_dead += a->back;
         for (size_t i = 0; a->rule.unit == LIMIT_GENERATED_TOKENS && i < a->returns_len; i++) {
