@@ -290,10 +290,12 @@ static void debit(struct owned *b, uint64_t amount, uint64_t now_ns)
     }
 }
 
-/* What was taken before a debt was forgiven comes out of the forgiven part first. */
+/* What was taken before a debt was forgiven, or from a lease of that time, comes out of the
+ * forgiven part first. */
 static void refund(struct owned *b, uint64_t amount, uint64_t taken_ns, uint64_t now_ns)
 {
-    const uint64_t unpaid = taken_ns <= b->forgiven_ns ? limit__least(amount, b->forgiven) : 0;
+    const bool is_forgiven = taken_ns <= b->forgiven_ns + LEASE_NS;
+    const uint64_t unpaid = is_forgiven ? limit__least(amount, b->forgiven) : 0;
     b->forgiven -= unpaid;
     b->rule.algorithm->give(&b->rule, b->state, amount - unpaid, taken_ns, now_ns);
 }

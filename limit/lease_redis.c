@@ -77,7 +77,7 @@ static const char script[] =
     "\n"
     "local cut, cut_at = tonumber(was[6] or 0), tonumber(was[7] or 0)\n"
     "local function refund(amount, taken)\n"
-    "  local unpaid = taken <= cut_at and math.min(amount, cut) or 0\n"
+    "  local unpaid = taken <= cut_at + lease and math.min(amount, cut) or 0\n"
     "  used, cut = used - amount + unpaid, cut - unpaid\n"
     "end\n"
     "\n"

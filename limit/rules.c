@@ -166,16 +166,6 @@ bool limit__same_budget(const struct limit_rule *a, const struct limit_rule *b)
                : a->quota == b->quota && a->burst == b->burst && strcmp(a->name, b->name) == 0;
 }
 
-bool limit_rules_have(const struct limit_rules *rules, const struct limit_rule *rule)
-{
-    for (size_t i = 0; rules != NULL && i < rules->len; i++) {
-        if (limit__rule_equal(&rules->rules[i], rule)) {
-            return true;
-        }
-    }
-    return false;
-}
-
 /* --- words ------------------------------------------------------------------------------------ */
 
 struct rules_reader {

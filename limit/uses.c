@@ -45,18 +45,37 @@ static struct limit_use *find_place(struct limit_uses *uses, struct slice who,
     return &uses->list[uses->len < uses->max ? uses->len++ : find_least(uses)];
 }
 
+const struct limit_rule *limit_use_find_rule(const struct limit_use *use,
+                                             const struct limit_rules *rules)
+{
+    for (size_t i = 0; rules != NULL && i < rules->len; i++) {
+        const struct limit_rule *rule = &rules->rules[i];
+        const bool is_owned = use->source == LIMIT_FROM_OWNER && !rule->dry_run;
+        if (is_owned ? limit__same_budget(rule, &use->rule) : limit__rule_equal(rule, &use->rule)) {
+            return rule;
+        }
+    }
+    return NULL;
+}
+
 void limit_uses_add(struct limit_uses *uses, struct slice who, const struct limit_use *use)
 {
     assert(uses->max > 0 && who.len <= LIMIT_TENANT_MAX);
-    if (part_of(use) <= uses->least || !is_wanted(uses->tenant, who) ||
-        (uses->is_in_force != NULL && !uses->is_in_force(uses->arg, who, use))) {
+    if (part_of(use) <= uses->least || !is_wanted(uses->tenant, who)) {
         return;
     }
-    struct limit_use *place = find_place(uses, who, use);
+    const struct limit_rule *rule = uses->in_force == NULL ? &use->rule
+                                                           : uses->in_force(uses->arg, who, use);
+    if (rule == NULL) {
+        return;
+    }
+    struct limit_use listed = *use;
+    listed.rule = *rule;
+    struct limit_use *place = find_place(uses, who, &listed);
     if (place == NULL) {
         return;
     }
-    *place = *use;
+    *place = listed;
     memcpy(place->who, who.data, who.len);
     place->who[who.len] = '\0';
     uses->least = uses->len == uses->max ? part_of(&uses->list[find_least(uses)]) : 0;

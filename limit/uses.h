@@ -31,8 +31,10 @@ struct limit_uses {
     struct slice tenant; /* only this name and those below it, "ada/.."; empty: all */
     struct limit_use *list;
     size_t max; /* 1.. */
-    /* Returns whether the name has the use's rule today. NULL: it has any. */
-    bool (*is_in_force)(const void *arg, struct slice who, const struct limit_use *use);
+    /* Returns the rule by which the name has the use's budget today, or NULL if it has no such
+     * budget. Without this function every use counts as it is. */
+    const struct limit_rule *(*in_force)(const void *arg, struct slice who,
+                                         const struct limit_use *use);
     const void *arg;
     size_t len;
     double least; /* part that any in a full list has used */
@@ -42,6 +44,10 @@ struct limit_uses {
  * force, or the list is full of larger parts. Of two about the same budget, that of the better
  * source stays, and of equal sources the one with less left. */
 void limit_uses_add(struct limit_uses *uses, struct slice who, const struct limit_use *use);
+/* Returns the one of `rules` that the use is about, or NULL; `rules` may be NULL. An owner keeps a
+ * budget through a change that leaves its count as it is, and may know it by the earlier rule. */
+const struct limit_rule *limit_use_find_rule(const struct limit_use *use,
+                                             const struct limit_rules *rules);
 /* The largest part first. */
 void limit_uses_sort(struct limit_uses *uses);
 

@@ -37,30 +37,31 @@ struct rules_in_force {
 };
 
 /* A key is "TENANT/ID". A person's name has a colon, and rules that hold while the server runs. */
-static bool key_has_rule(const struct catalog_map *m, struct slice who,
-                         const struct limit_rule *rule)
+static const struct limit_rule *rule_of_key(const struct catalog_map *m, struct slice who,
+                                            const struct limit_use *use)
 {
     const char *slash = memchr(who.data, '/', who.len);
     if (slash == NULL || memchr(who.data, ':', who.len) != NULL) {
-        return true;
+        return &use->rule;
     }
     const size_t tenant_len = (size_t)(slash - who.data);
     const struct slice id = slice_make(slash + 1, who.len - tenant_len - 1);
     const struct catalog_tenant *t = catalog_tenants_find(m, slice_make(who.data, tenant_len));
     const struct access_key *k = t == NULL ? NULL : catalog_tenant_key(t, id);
-    return k != NULL && limit_rules_have(k->rules, rule);
+    return k == NULL ? NULL : limit_use_find_rule(use, k->rules);
 }
 
 /* Owners and gateways that hear of a change late still count under earlier rules. */
-static bool is_in_force(const void *arg, struct slice who, const struct limit_use *use)
+static const struct limit_rule *rule_in_force(const void *arg, struct slice who,
+                                              const struct limit_use *use)
 {
     const struct rules_in_force *f = arg;
     if (use->kind == LIMIT_GUEST || use->kind == LIMIT_KEY) {
-        return use->kind == LIMIT_GUEST || key_has_rule(f->map, who, &use->rule);
+        return use->kind == LIMIT_GUEST ? &use->rule : rule_of_key(f->map, who, use);
     }
     const struct catalog_tenant *t = catalog_tenants_find(f->map, who);
     const struct limit_rules *rules = t != NULL && t->rules != NULL ? t->rules : f->defaults;
-    return rules == NULL || limit_rules_have(rules, &use->rule);
+    return rules == NULL ? &use->rule : limit_use_find_rule(use, rules);
 }
 
 /* --- what this process knows ------------------------------------------------------------------ */
@@ -146,7 +147,7 @@ static enum shoal_err answer(void *sources, struct rpc_call *call, struct errbuf
     const struct usage_sources *u = sources;
     SCOPED(catalog_map_unref) struct catalog_map *m = directory_map(u->directory);
     const struct rules_in_force in_force = { .map = m };
-    uses.is_in_force = is_in_force;
+    uses.in_force = rule_in_force;
     uses.arg = &in_force;
     add_own(u, &uses);
     json_writer_init(&w, &text);
@@ -238,7 +239,7 @@ enum shoal_err usage_gather(const struct usage_sources *u, struct limit_uses *us
     SCOPED(catalog_map_unref) struct catalog_map *m = directory_map(u->directory);
     const struct rules_in_force in_force = { m, limiter_rules(u->limiter) };
     struct limit_uses found = *uses;
-    found.is_in_force = is_in_force;
+    found.in_force = rule_in_force;
     found.arg = &in_force;
     TRY(ask_all(u, m, uses, 1, &found));
     uses->len = found.len;
@@ -261,10 +262,11 @@ static const struct limit_level *find_level(const struct limit_who *who, enum li
 }
 
 /* The budgets of the tenant's other keys, and of the names that it counts, are not the caller's. */
-static bool is_callers(const void *who, struct slice name, const struct limit_use *use)
+static const struct limit_rule *rule_of_caller(const void *who, struct slice name,
+                                               const struct limit_use *use)
 {
     const struct limit_level *level = find_level(who, use->kind, name);
-    return level != NULL && limit_rules_have(level->rules, &use->rule);
+    return level == NULL ? NULL : limit_use_find_rule(use, level->rules);
 }
 
 static void add_levels(const struct usage_sources *u, const struct limit_who *who,
@@ -305,7 +307,7 @@ enum shoal_err usage_gather_own(const struct usage_sources *u, struct slice tena
         }
     }
     struct limit_uses found = {
-        .list = uses->list, .max = uses->max, .is_in_force = is_callers, .arg = &own
+        .list = uses->list, .max = uses->max, .in_force = rule_of_caller, .arg = &own
     };
     add_levels(u, &own, &found);
     if (requests_len > 0 && may_ask_all(u, tenant)) {

@@ -164,6 +164,8 @@ def test_gateways_report_their_usage_without_another_request(tmp_path: pathlib.P
         for node in nodes:
             until(lambda n=node: ada.listed(n) == [("hour", 10, 4), ("m", 20, 14), ("d", 30, 24)],
                   nodes)
+        ada.change("hour=requests:10/12h,algorithm=leaky_bucket; m=requests:20/month; "
+                   "d=requests:30/day")  # The owner keeps this budget.
         child = Tenant(nodes[0], "child", "", parent="ada")
         child.known_to(nodes)
         assert child.own(nodes[2]) == [("organisation", "ada", left) for left in (4, 14, 24)]

@@ -219,8 +219,7 @@ static uint64_t charged(struct world *w, const struct limit_rule *rule)
         limiter_uses(w->gateways[0].limiter, w->now_ns, &uses);
     }
     for (size_t i = 0; i < uses.len; i++) {
-        if (limit_rules_have(&w->rules[w->epoch], &list[i].rule) &&
-            list[i].rule.unit == rule->unit) {
+        if (limit_use_find_rule(&list[i], &w->rules[w->epoch]) == rule) {
             return rule->burst - list[i].remaining;
         }
     }
