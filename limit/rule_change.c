@@ -251,12 +251,14 @@ static void inherit(const struct siblings *all, const struct local_bucket *last,
         counted = share_budget(from, to) ? limit__most(counted, amount) : counted;
         heir->begun_ns = amount > 0 ? limit__least(heir->begun_ns, s->begun_ns) : heir->begun_ns;
     }
+    uint64_t charged = limit__most(due, counted);
     if (is_remote(to)) {
-        set_count(all, to, limit__most(due, counted), limit__less(due, counted));
-    } else if (due > counted) {
-        to.algorithm->take(to.rule, to.state, due - counted, all->now_ns);
+        set_count(all, to, charged, charged - counted);
+    } else if (charged > counted) {
+        to.algorithm->take(to.rule, to.state, charged - counted, all->now_ns);
+        charged = used_of(to, all->now_ns); /* A bucket bounds its debt. */
     }
-    *to.forgiven = is_kept ? *kept.forgiven : limit__less(used, used_of(to, all->now_ns));
+    *to.forgiven = is_kept ? *kept.forgiven : limit__less(used, charged);
 }
 
 /* --- taking over ------------------------------------------------------------------------------ */
