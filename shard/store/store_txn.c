@@ -208,7 +208,7 @@ static enum shoal_err write_once(struct store *s, store_write_fn *fn, void *arg,
     if (mrc != MDB_SUCCESS) {
         return write_failed(s, store__fail(s, mrc, why, "commit"), why);
     }
-    atomic_fetch_add_explicit(&s->commits, 1, memory_order_relaxed);
+    atomic_fetch_add(&s->commits, 1);
     return SHOAL_OK;
 }
 
@@ -418,6 +418,21 @@ enum shoal_err store__txn_new(struct store *s, struct store_txn **out, struct er
     return SHOAL_OK;
 }
 
+/* LMDB gives a reader the number of the last commit, and then copies that commit's meta page, which
+ * the next commit but one overwrites. A reader that is held up in between has a later state than
+ * its number says. So it begins anew unless at most one commit can have come. */
+static int begin_numbered(struct store *s, MDB_txn **out)
+{
+    for (;;) {
+        const uint64_t commits = atomic_load(&s->commits);
+        const int mrc = mdb_txn_begin(s->env, NULL, MDB_RDONLY, out);
+        if (mrc != MDB_SUCCESS || atomic_load(&s->commits) == commits) {
+            return mrc;
+        }
+        mdb_txn_abort(*out);
+    }
+}
+
 enum shoal_err store_read_begin(struct store *s, struct store_txn **out, struct errbuf *why)
 {
     struct store_txn *txn = NULL;
@@ -427,7 +442,7 @@ enum shoal_err store_read_begin(struct store *s, struct store_txn **out, struct 
         return rc;
     }
     gate_enter(s, &txn->overlay);
-    const int mrc = mdb_txn_begin(s->env, NULL, MDB_RDONLY, &txn->mdb);
+    const int mrc = begin_numbered(s, &txn->mdb);
     if (txn->overlay != NULL &&
         (mrc != MDB_SUCCESS || mdb_txn_id(txn->mdb) != txn->overlay->commit)) {
         overlay_unref(TAKE(txn->overlay));

@@ -8,6 +8,7 @@
 #include "shard/store/overlay.h"
 
 #include <signal.h>
+#include <sys/mman.h>
 #include <sys/resource.h>
 
 #define TABLES 3U
@@ -378,6 +379,18 @@ static void write_pairs(void *arg)
     }
 }
 
+static uint64_t count_pairs(const struct side *s)
+{
+    SCOPED(store_read_end) struct store_txn *txn = NULL;
+    struct slice value;
+    uint64_t count = 0;
+    assert_int_equal(store_read_begin(s->store, &txn, NULL), SHOAL_OK);
+    assert_int_equal(store_count(txn, s->tables[0], &count), SHOAL_OK);
+    const bool is_found = store_get(txn, s->tables[1], SLICE_LIT("count"), &value) == SHOAL_OK;
+    assert_int_equal(is_found ? bytes_get_le64(value.data) : 0, count);
+    return count;
+}
+
 static void test_a_reader_sees_one_state_and_never_an_older_one(void **state)
 {
     (void)state;
@@ -386,17 +399,62 @@ static void test_a_reader_sees_one_state_and_never_an_older_one(void **state)
     side_make(&s);
     assert_int_equal(thread_start(&writer, "writer", write_pairs, &s, NULL), SHOAL_OK);
     for (uint64_t seen = 0; seen < WRITES;) {
-        SCOPED(store_read_end) struct store_txn *txn = NULL;
-        struct slice value;
-        uint64_t count = 0;
-        assert_int_equal(store_read_begin(s.store, &txn, NULL), SHOAL_OK);
-        assert_int_equal(store_count(txn, s.tables[0], &count), SHOAL_OK);
-        const bool is_found = store_get(txn, s.tables[1], SLICE_LIT("count"), &value) == SHOAL_OK;
-        assert_int_equal(is_found ? bytes_get_le64(value.data) : 0, count);
+        const uint64_t count = count_pairs(&s);
         assert_true(count >= seen);
         seen = count;
     }
     thread_join(&writer);
+    side_remove(&s);
+}
+
+/* LMDB gives a reader the number of the last commit, and then copies that commit's meta page. A
+ * fault at that page holds the reader up in between, as a busy machine may. */
+static struct {
+    struct side *side;
+    void *metas;
+    size_t bytes;
+} held_up;
+
+static void commit_meanwhile(int number)
+{
+    (void)signal(number, SIG_DFL);
+    struct side *s = held_up.side;
+    s->seed++;
+    if (mprotect(held_up.metas, held_up.bytes, PROT_READ) != 0 ||
+        store_write(s->store, put_pair, s, NULL) != SHOAL_OK) { /* The flush is a commit too. */
+        abort();
+    }
+}
+
+static void *find_map(const struct side *s)
+{
+    char line[DISK_PATH_MAX + 128];
+    void *start = NULL;
+    FILE *maps = fopen("/proc/self/maps", "re");
+    assert_non_null(maps);
+    while (start == NULL && fgets(line, sizeof(line), maps) != NULL) {
+        if (strstr(line, s->dir.path) != NULL && strstr(line, " r--s 00000000 ") != NULL) {
+            assert_int_equal(sscanf(line, "%p", &start), 1);
+        }
+    }
+    assert_int_equal(fclose(maps), 0);
+    assert_non_null(start);
+    return start;
+}
+
+static void test_a_reader_that_two_commits_overtake_sees_one_state(void **state)
+{
+    (void)state;
+    struct side s;
+    side_make(&s);
+    s.seed = 1;
+    assert_int_equal(store_write_lazily(s.store, put_pair, &s, NULL), SHOAL_OK);
+    held_up.side = &s;
+    held_up.metas = find_map(&s);
+    held_up.bytes = 2 * (size_t)sysconf(_SC_PAGESIZE);
+    assert_true(signal(SIGSEGV, commit_meanwhile) != SIG_ERR);
+    assert_int_equal(mprotect(held_up.metas, held_up.bytes, PROT_NONE), 0);
+    assert_int_equal(count_pairs(&s), 2);
     side_remove(&s);
 }
 
@@ -411,6 +469,7 @@ int main(void)
         cmocka_unit_test(test_a_flush_without_room_keeps_it),
         cmocka_unit_test(test_a_write_without_memory_changes_nothing),
         cmocka_unit_test(test_a_reader_sees_one_state_and_never_an_older_one),
+        cmocka_unit_test(test_a_reader_that_two_commits_overtake_sees_one_state),
     };
     return cmocka_run_group_tests_name("store overlay", tests, NULL, NULL);
 }
