@@ -213,7 +213,7 @@ def test_the_rules_of_a_tenants_source_leave_other_tenants_alone(rig, drive):
     c.sync("all")
     assert store(bob, "s/hr/own.txt") == 200 and store(ada, "s/hr/own.txt") == 403
     assert ada.ids() == OPEN and bob.ids() == {"hr/own.txt"}
-    assert person(c).ids() == {*OPEN, "hr/own.txt"}
+    assert c.ids() == {*TEXTS, "hr/own.txt"} and person(c).ids() == set()
     for name, path in ("bob", "hr/own.txt"), ("ada", "open/memo.txt"):
         reply = c.call("POST", f"documents/erase?tenant={name}", {"documents": [f"s/{path}"]})[1]
         assert reply["result"]["deleted"] == 1

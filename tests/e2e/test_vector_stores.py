@@ -536,7 +536,7 @@ def test_an_earlier_gateway_cannot_delete_what_is_kept(tmp_path, provider, op):
         ai = client(with_models(server))
         file = upload(ai, "a.txt", RAKE)
         operate(server, "PUT", "/collections/plain", {})
-        with contextlib.closing(wire.Requester(server.nng, 60)) as peer:
+        with contextlib.closing(wire.as_process(server, 60)) as peer:
             status, reply = delete_as_in_0_3_0(".openai")
             assert status != 0 and b"earlier version" in reply
             assert delete_as_in_0_3_0("plain")[0] == 0

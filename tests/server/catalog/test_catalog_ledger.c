@@ -48,7 +48,8 @@ static void test_a_budget_begins_with_its_formers_once(void **state)
     ask.formers[0] = 8;
     ask.formers[1] = 9;
     assert_int_equal(lend(f, ask_for(8, 30)).amount + lend(f, ask_for(9, 12)).amount, 42);
-    assert_int_equal(lend(f, ask_for(7, 0)).left, 1000); /* A read makes an empty entry. */
+    const struct ledger_ask read = { .budget = 7, .ends_s = TODAY, .quota = 1000 };
+    assert_int_equal(lend(f, read).left, 1000); /* It makes an empty entry. */
     assert_int_equal(catalog_ledger_taken_of(f->map, &ask), 42);
     struct buf late = buf_make(CATALOG_COMMAND_MAX);
     assert_int_equal(catalog_ledger_lend(f->map, &ask, 1, TODAY - 1, &grant, &late, &f->why),
