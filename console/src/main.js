@@ -18,7 +18,17 @@ import { requestsScreen } from "./requests.js";
 import { followLink, go, link, params, refresh, remember } from "./route.js";
 import { searchScreen } from "./search.js";
 import { signInScreen } from "./sign_in.js";
-import { button, empty, iconButton, messageOf, partialOffer, refill, select, toast, toastArea } from "./widgets.js";
+import {
+  button,
+  empty,
+  iconButton,
+  messageOf,
+  partialOffer,
+  refill,
+  select,
+  toast,
+  toastArea,
+} from "./widgets.js";
 
 const TITLES = { ask: "Ask", documents: "Documents", search: "Search", operate: "Operate", api: "API" };
 /** @typedef {keyof typeof TITLES} Screen */

@@ -1,5 +1,5 @@
 // The small parts that several screens are made of.
-import { acceptsPartial, ApiError } from "./api.js";
+import { ApiError, acceptsPartial } from "./api.js";
 import { fill, h, icon } from "./dom.js";
 import { json } from "./format.js";
 import { amended } from "./route.js";

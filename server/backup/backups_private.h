@@ -39,8 +39,8 @@ struct backup_site {
     /* Guarded by the mutex of the backups; this is what the index said when it was last read. */
     uint64_t writes; /* counts how often it was read or written during a turn */
     bool is_detached;
-    uint64_t last_s;   /* when the last backup of everything was begun; 0: there is none */
-    uint64_t failed_s; /* when the last one failed here */
+    uint64_t last_s;    /* when the last backup of everything was begun; 0: there is none */
+    uint64_t failed_s;  /* when the last one failed here */
     uint64_t checked_s; /* the oldest check; 0: not known */
     struct arena arena;
     const char *damage;      /* a sentence about the recorded losses, in the arena; NULL: none */
@@ -63,8 +63,8 @@ struct backups {
 /* What a process knows of a store. */
 struct backups_work {
     struct backup_site *site;
-    struct backup_store *store; /* as the turn lets write to it */
-    struct backup_index index;  /* in the arena */
+    struct backup_store *store;  /* as the turn lets write to it */
+    struct backup_index index;   /* in the arena */
     struct backup_checks checks; /* in the arena */
     struct errbuf scrub_failure; /* the first one during this work; its code is 0 otherwise */
     struct backup_owner owner;

@@ -9,7 +9,7 @@
 
 struct s3_signed {
     const char *method;
-    const char *url; /* in canonical form: escaped, and with a query that is sorted by name */
+    const char *url;   /* in canonical form: escaped, and with a query that is sorted by name */
     struct slice body; /* There is none if `data` is NULL. */
     const char *field; /* a further one as "name:value" with a lower-case name; may be NULL */
     const char *region;

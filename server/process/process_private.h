@@ -13,7 +13,7 @@ struct process {
     struct metrics *metrics;
     struct transport *transport;
     struct peer_secrets secrets; /* as the transport has them */
-    struct transport *breaker; /* over it: for calls to processes that may be silent */
+    struct transport *breaker;   /* over it: for calls to processes that may be silent */
     struct peers *peers;
     void *module; /* the state of server/module.h */
     struct limiter *limiter;

@@ -218,14 +218,10 @@ enum shoal_err family_settings_check(const struct model_shape *shape, struct jso
                                      struct errbuf *why)
 {
     static const struct known_setting *const tables[] = {
-        [FAMILY_LLAMA] = llama,
-        [FAMILY_SMOLLM3] = llama,
-        [FAMILY_GRANITE] = granite,
-        [FAMILY_BERT] = bert,
-        [FAMILY_ROBERTA] = bert,
-        [FAMILY_DISTILBERT] = distilbert,
-        [FAMILY_DEBERTA] = deberta,
-        [FAMILY_MODERNBERT] = modernbert,
+        [FAMILY_LLAMA] = llama,     [FAMILY_SMOLLM3] = llama,
+        [FAMILY_GRANITE] = granite, [FAMILY_BERT] = bert,
+        [FAMILY_ROBERTA] = bert,    [FAMILY_DISTILBERT] = distilbert,
+        [FAMILY_DEBERTA] = deberta, [FAMILY_MODERNBERT] = modernbert,
     };
     const struct known_setting *table = tables[shape->family->type];
     TRY(known_settings_check("config.json", config, table, common, why));

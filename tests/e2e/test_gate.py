@@ -34,7 +34,7 @@ ALL_POINTS = OWN_POINTS | {"read_collection"}
 
 
 def internal_kinds():
-    kinds = re.findall(r"^    WIRE_\w+ = (\d+)", (ROOT / "wire/frame.h").read_text(), re.M)
+    kinds = re.findall(r"^    WIRE_\w+ = (\d+)", (ROOT / "wire/frame.h").read_text(), re.MULTILINE)
     return [kind for kind in map(int, kinds) if kind > LAST_KIND_OF_CLIENTS]
 
 
@@ -42,9 +42,9 @@ def internal_calls():
     """The name of every struct rpc."""
     text = "".join(path.read_text() for module in ("query", "server", "models", "rag")
                    for path in sorted((ROOT / module).rglob("*.[ch]")))
-    macros = dict(re.findall(r'^#define (\w+) ("[^"]*")$', text, re.M))
+    macros = dict(re.findall(r'^#define (\w+) ("[^"]*")$', text, re.MULTILINE))
     return sorted({macros.get(name, name).strip('"')
-                   for body in re.findall(r"struct rpc \w+(?:\[\w*\])? = (.*?);", text, re.S)
+                   for body in re.findall(r"struct rpc \w+(?:\[\w*\])? = (.*?);", text, re.DOTALL)
                    for name in re.findall(r'\.name = ("[^"]*"|\w+)', body)})
 
 
