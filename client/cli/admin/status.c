@@ -31,8 +31,8 @@ static void put_rows(struct cli_table *t, struct json_value status)
     }
     CLI_EACH (v, status, "backups") {
         TABLE_PUT(t, v, "backups", "{store}[at {gateway}]", "{state|?}",
-                  "[last {last_backup}[, oldest check {oldest_check}][; {trouble}]|"
-                  "[oldest check {oldest_check}[; {trouble}]|{trouble}]]");
+                  ("[last {last_backup}[, oldest check {oldest_check}][; {trouble}]|"
+                   "[oldest check {oldest_check}[; {trouble}]|{trouble}]]"));
     }
     CLI_EACH (v, status, "providers") {
         TABLE_PUT(t, v, "provider", "{name|?}", "[{up}up|down]",
