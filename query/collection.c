@@ -84,6 +84,7 @@ static enum shoal_err copy_shards(struct collection *c, const struct collection_
     for (size_t i = 0; i < config->shards_len; i++) {
         const struct collection_shard *from = &config->shards[i];
         c->shards[i] = (struct collection_shard){ .id = from->id,
+                                                  .number = (uint32_t)i,
                                                   .channel = from->channel,
                                                   .slots_end = from->slots_end };
         if (from->key != NULL && (c->shards[i].key = mem_strdup(from->key)) == NULL) {

@@ -33,6 +33,7 @@
 
 struct collection_shard {
     uint64_t id;
+    uint32_t number; /* its place in the whole collection, as users know it; a maker leaves it 0 */
     struct channel *channel; /* owned by the collection */
     const char *key;    /* JSON: a text or a whole number; NULL: none. Copied by the collection */
     uint32_t slots_end; /* it has the slots below, down to those of the shard before it in its

@@ -33,10 +33,10 @@ void coverage_join(struct query_coverage *c, const struct query_coverage *other)
 
 void coverage_end(struct query_coverage *c, const struct collection *of)
 {
-    size_t n = 0;
-    for (size_t i = 0; i < c->asked && n < COVERAGE_NAMED_MAX; i++) {
+    c->missing_len = 0;
+    for (size_t i = 0; i < c->asked && c->missing_len < COVERAGE_NAMED_MAX; i++) {
         if (is_lost(c, i)) {
-            c->missing[n++] = of->shards[i].id;
+            c->missing[c->missing_len++] = of->shards[i].number;
         }
     }
 }
@@ -67,29 +67,15 @@ struct query_coverage coverage_of(const struct collection *c, const struct missi
     return coverage;
 }
 
-static void write_missing(struct json_writer *w, const void *value)
-{
-    const uint64_t *shards = value;
-    json_begin_array(w);
-    for (size_t i = 0; i < COVERAGE_NAMED_MAX && shards[i] != 0; i++) {
-        json_put_u64(w, shards[i]);
-    }
-    json_end_array(w);
-}
-
-static const struct json_type missing_type = {
-    .size = sizeof(uint64_t),
-    .schema = "{\"type\":\"array\",\"items\":{\"type\":\"integer\"}}",
-    .write = write_missing
-};
-
 static const struct json_key coverage_keys[] = {
     { JSON_FIELD("shards_asked", struct query_coverage, asked),
       .description = "How many shards were asked." },
     { JSON_FIELD("shards_answered", struct query_coverage, answered),
       .description = "How many answered. If fewer did, the result is partial." },
-    { JSON_FIELD_AS("shards_missing", struct query_coverage, missing, missing_type),
-      .if_empty = JSON_LEFT_OUT, .description = "The ids of up to 8 shards that did not answer." },
+    { JSON_FIELD_ARRAY("shards_missing", struct query_coverage, missing, missing_len,
+                       json_u32_type),
+      .if_empty = JSON_LEFT_OUT,
+      .description = "The numbers of up to 8 shards that did not answer." },
 };
 const struct json_type coverage_type = { .name = "Coverage",
                                          JSON_OBJECT_TYPE(struct query_coverage, coverage_keys),

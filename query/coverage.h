@@ -18,7 +18,8 @@
 struct query_coverage {
     uint32_t asked; /* all shards of the collection; 0: nothing was begun */
     uint32_t answered;
-    uint64_t missing[COVERAGE_NAMED_MAX];      /* ids of the others; 0: not told */
+    uint32_t missing[COVERAGE_NAMED_MAX]; /* the numbers of the others */
+    size_t missing_len;
     uint64_t lost[COLLECTION_SHARDS_MAX / 64]; /* the same, a bit each by place; query/'s own */
 };
 

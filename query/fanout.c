@@ -293,8 +293,9 @@ static enum shoal_err name_missing(const struct fanout *f, size_t shard, enum sh
     const bool passes = rc == SHOAL_ENOTLEADER || (rc == SHOAL_ETIMEOUT && is_straggler(f, shard));
     return err_because(why, ERR_CAUSE_SHARD_MISSING,
                        err_set(why, passes ? SHOAL_EUNAVAILABLE : rc,
-                               "shard %" PRIu64 " of `%s` did not answer: %s", id_of(f, shard),
-                               f->collection->name, fanout_reason(f, shard)));
+                               "shard %" PRIu32 " of `%s` did not answer: %s",
+                               f->collection->shards[shard].number, f->collection->name,
+                               fanout_reason(f, shard)));
 }
 
 enum shoal_err fanout_error(const struct fanout *f, size_t shard, struct errbuf *why)

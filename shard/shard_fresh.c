@@ -72,6 +72,17 @@ void shard_renew_lease(struct shard *s, bool may_be_replaced)
     }
 }
 
+bool shard_has_all_alone(struct shard *s)
+{
+    struct rlog_status status;
+    if (s->rlog == NULL || !atomic_load(&s->has_caught_up) ||
+        contact_of(s) != RLOG_CONTACT_NEEDED) {
+        return false;
+    }
+    rlog_status(s->rlog, &status);
+    return !status.has_forgotten && shard_applied(s) >= status.last_index;
+}
+
 /* Whether it has caught up once, and has been out of contact since. */
 static bool has_lapsed(const struct shard *s)
 {

@@ -16,5 +16,8 @@ struct shard;
 /* Call it about once a second. `may_be_replaced` says that the others may have been forced to go on
  * without this replica, so that even one of two may lack writes. */
 void shard_renew_lease(struct shard *s, bool may_be_replaced);
+/* Tells whether it has applied every acknowledged write although it has no leader: nothing is
+ * acknowledged without it, and it has applied its whole log. */
+bool shard_has_all_alone(struct shard *s);
 
 #endif

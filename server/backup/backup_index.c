@@ -173,29 +173,74 @@ static enum shoal_err read_index(struct json_value root, struct arena *arena,
     return SHOAL_OK;
 }
 
-enum shoal_err backup_index_load(struct backup_store *store, struct arena *arena,
-                                 struct backup_index *out, struct errbuf *why)
+static enum shoal_err load_object(struct backup_store *store, const char *name, struct arena *arena,
+                                  struct backup_index *out, struct errbuf *why)
 {
     SCOPED(json_free) struct json_doc *doc = NULL;
     *out = (struct backup_index){ .len = 0 };
-    enum shoal_err rc = store_json_get(store, BACKUP_INDEX, &doc, why);
-    if (rc == SHOAL_ENOTFOUND) {
-        err_clear(why);
-        TRY_ALLOC(out->list = arena_array(arena, 1, sizeof(*out->list)));
-        return SHOAL_OK;
-    }
+    enum shoal_err rc = store_json_get(store, name, &doc, why);
     rc = rc == SHOAL_OK ? read_index(json_root(doc), arena, out, why) : rc;
-    if (rc == SHOAL_EPARSE || (doc != NULL && rc == SHOAL_EPROTO)) {
-        return err_set(why, SHOAL_ECORRUPT, BACKUP_INDEX " in the store of the backups is damaged");
+    return rc == SHOAL_EPARSE || (doc != NULL && rc == SHOAL_EPROTO)
+               ? err_set(why, SHOAL_ECORRUPT, "%s in the store of the backups is damaged", name)
+               : rc;
+}
+
+enum shoal_err backup_index_load(struct backup_store *store, struct arena *arena,
+                                 struct backup_index *out, struct errbuf *why)
+{
+    enum shoal_err rc = load_object(store, BACKUP_INDEX, arena, out, why);
+    if (rc == SHOAL_ENOTFOUND || rc == SHOAL_ECORRUPT) {
+        struct errbuf cause = { 0 };
+        const enum shoal_err looked = store->ops->look(store, BACKUP_INDEX_COPY, NULL, &cause);
+        if (looked != SHOAL_ENOTFOUND) {
+            err_clear(why);
+            rc = looked == SHOAL_OK ? load_object(store, BACKUP_INDEX_COPY, arena, out, why)
+                                    : err_repeat(why, looked, &cause);
+            out->is_from_copy = true;
+        }
     }
-    return rc;
+    if (rc != SHOAL_ENOTFOUND) {
+        return rc;
+    }
+    err_clear(why);
+    *out = (struct backup_index){ .list = arena_array(arena, 1, sizeof(*out->list)) };
+    return out->list == NULL ? SHOAL_ENOMEM : SHOAL_OK;
+}
+
+static enum shoal_err save_object(const struct backup_index *index, struct backup_store *store,
+                                  const char *name, struct errbuf *why)
+{
+    return store_json_put(store, name,
+                          JSON_KVS(KV("format", FORMAT), KV("version", VERSION),
+                                   KV_LIST("backups", index->list, index->len, backup_type)),
+                          why);
 }
 
 enum shoal_err backup_index_save(const struct backup_index *index, struct backup_store *store,
                                  struct errbuf *why)
 {
-    return store_json_put(store, BACKUP_INDEX,
-                          JSON_KVS(KV("format", FORMAT), KV("version", VERSION),
-                                   KV_LIST("backups", index->list, index->len, backup_type)),
-                          why);
+    TRY(save_object(index, store, BACKUP_INDEX, why));
+    return index->len == 0 ? store->ops->remove(store, BACKUP_INDEX_COPY, why)
+                           : save_object(index, store, BACKUP_INDEX_COPY, why);
+}
+
+enum shoal_err backup_index_mend(struct backup_index *index, struct backup_store *store,
+                                 uint64_t *repaired, struct errbuf *why)
+{
+    SCOPED(arena_release) struct arena arena = arena_make(BACKUP_ARENA_MAX);
+    struct backup_index copy;
+    if (!index->is_from_copy) {
+        const enum shoal_err rc = index->len == 0
+                                      ? SHOAL_OK
+                                      : load_object(store, BACKUP_INDEX_COPY, &arena, &copy, why);
+        if (rc != SHOAL_ENOTFOUND && rc != SHOAL_ECORRUPT) {
+            return rc;
+        }
+        err_clear(why);
+        return save_object(index, store, BACKUP_INDEX_COPY, why);
+    }
+    TRY(backup_index_save(index, store, why));
+    index->is_from_copy = false;
+    ++*repaired;
+    return SHOAL_OK;
 }

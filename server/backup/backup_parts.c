@@ -226,8 +226,7 @@ static enum shoal_err get_part(const struct backup_part *part, struct backup_sto
     digest_of(bytes->data, bytes->len, sum);
     return strcmp(sum, part->sha256) == 0
                ? SHOAL_OK
-               : err_set(why, SHOAL_ECORRUPT, "the store of the backups has other bytes as %s",
-                         name);
+               : err_set(why, SHOAL_ECORRUPT, "%s in the store of the backups is damaged", name);
 }
 
 /* Parts come from a store or else from a file, and go to a store or to a file. */

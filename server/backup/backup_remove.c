@@ -7,7 +7,7 @@
 #include <string.h>
 
 /* Appends the parts of the backup's n-th collection. One that was given up may lack their list. A
- * list that is lost or damaged protects no parts, since nothing can be restored by it. */
+ * whole one whose list is lost or damaged may need any part, since the list can be put back. */
 static enum shoal_err add_parts(struct backup_store *store, const struct backup *backup, size_t n,
                                 struct buf *list, struct errbuf *why)
 {
@@ -15,6 +15,13 @@ static enum shoal_err add_parts(struct backup_store *store, const struct backup 
     SCOPED(backup_parts_release) struct backup_parts parts = { .list = NULL };
     backup_object(backup, n, object);
     const enum shoal_err rc = backup_parts_load(store, object, &parts, why);
+    if ((rc == SHOAL_ENOTFOUND || rc == SHOAL_ECORRUPT) && backup->is_whole &&
+        backup->collections[n].bytes > 0) {
+        return err_set(why, SHOAL_ECONFLICT,
+                       "%s is lost or damaged; the parts of deleted backups stay until you put it "
+                       "back or delete the backup %s",
+                       object, backup->name);
+    }
     if (rc == SHOAL_ECORRUPT) {
         log_warn("parts that only a damaged list names stay in the store", LOG_ERR(rc, why));
     }

@@ -47,6 +47,5 @@ enum shoal_err backup_store_expect(struct backup_store *s, const char *name, uin
     }
     return found.bytes == bytes || found.bytes == STORED_BYTES_UNKNOWN
                ? SHOAL_OK
-               : err_set(why, SHOAL_ECORRUPT, "the store of the backups has other bytes as %s",
-                         name);
+               : err_set(why, SHOAL_ECORRUPT, "%s in the store of the backups is damaged", name);
 }

@@ -207,7 +207,10 @@ static enum shoal_err remove_backup(struct backups_work *work, struct backup *go
                                     struct errbuf *why)
 {
     const bool was_owner = work->owner.is_owner && !work->owner.is_heir;
-    TRY(backup_remove(&work->index, work->store, gone, why));
+    const enum shoal_err rc = backup_remove(&work->index, work->store, gone, why);
+    TRY(rc == SHOAL_ECONFLICT ? SHOAL_OK : rc);
+    err_clear(why);
+    backups__prune(work); /* It takes up the parts that have had to stay, or tells why they do. */
     TRY(backups__record_checks(work));
     if (!was_owner || work->owner.cluster == 0) {
         return backup_owner_tidy(&work->owner, work->store, &work->index, why);

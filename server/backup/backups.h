@@ -2,6 +2,7 @@
  * a store (backup_store.h), made when asked for or on a schedule, and restored from there.
  *
  *     index.json                    all backups; written last, so that what it names is whole
+ *     index-copy.json               the same again
  *     checks.json                   what the scrub has checked and found (backup_checks.h)
  *     backups/<name>/<n>.json       of one collection: the parts of its snapshot, in order
  *     backups/<name>/catalog.json   aliases, tenants and quotas (backup_catalog.h)

@@ -41,9 +41,7 @@ static void name_backup(const struct backup_index *index, uint64_t now_s, char o
     }
 }
 
-/* Removes what was given up or has expired. Another cluster's may be under way, and stays. A
- * failure goes to the status, and keeps no backup from being made. */
-static void prune(struct backups_work *work)
+void backups__prune(struct backups_work *work)
 {
     struct errbuf why = { 0 };
     enum shoal_err rc = SHOAL_OK;
@@ -510,7 +508,7 @@ static enum shoal_err store_all(struct backup_job *job, struct slice collection,
 enum shoal_err backups__make(struct backups_work *work, const struct backup_order *order,
                              struct backup *out, uint64_t *sent, struct errbuf *why)
 {
-    prune(work);
+    backups__prune(work);
     backups__scrub_share(work); /* It comes first, so that this backup replaces what it finds. */
     struct backup *backup = &work->index.list[work->index.len];
     struct backup_job job = begin_job(work, backup, order->is_partial);
@@ -525,7 +523,7 @@ enum shoal_err backups__make(struct backups_work *work, const struct backup_orde
     *sent += job.sent;
     if (rc != SHOAL_OK) {
         if (!job.is_store_at_fault && !atomic_load(&job.target->all->stopping)) {
-            prune(work);
+            backups__prune(work);
         }
         TRY(backups__record_findings(work));
         return rc;
@@ -545,7 +543,7 @@ enum shoal_err backups__make(struct backups_work *work, const struct backup_orde
     }
     atomic_store(&job.target->needs_sync, true);
     rc = backup_owner_tidy(&work->owner, work->store, &work->index, why);
-    prune(work);
+    backups__prune(work);
     TRY(backups__record_for_repair(work));
     return rc;
 }

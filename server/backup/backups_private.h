@@ -104,6 +104,9 @@ struct backup_order {
 SHOAL_MUST_CHECK enum shoal_err backups__make(struct backups_work *work,
                                               const struct backup_order *order, struct backup *out,
                                               uint64_t *sent, struct errbuf *why);
+/* Removes what was given up, has expired or was deleted. Another cluster's may be under way, and
+ * stays. A failure goes to the status, and keeps no backup from being made. */
+void backups__prune(struct backups_work *work);
 /* Tells whether this gateway may save a collection that the backup lacks. It needs no turn. */
 bool backups__can_complete(const struct backups_work *work, const struct backup *backup);
 /* Tries those collections again, and adds them to the backup. */

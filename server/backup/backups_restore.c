@@ -247,6 +247,13 @@ static enum shoal_err open_sources(struct restore_plan *plan, struct errbuf *why
 static enum shoal_err refuse_empty(const struct restore_plan *plan, struct errbuf *why)
 {
     const struct slice collection = plan->request->collection;
+    for (size_t i = 0; i < plan->sources_len && plan->report->backup[0] == '\0'; i++) {
+        const struct backup *begun = backup_index_find(&plan->sources[i].work.index,
+                                                       plan->request->name);
+        if (begun != NULL) {
+            return err_set(why, SHOAL_ENOTFOUND, "the backup %s is unfinished", begun->name);
+        }
+    }
     if (plan->report->backup[0] == '\0') {
         return backups__refuse_missing(why, plan->request->name);
     }
@@ -297,8 +304,14 @@ enum shoal_err backups_restore(struct backups *b, const struct restore_request *
     memset(out, 0, sizeof(*out));
     out->backup = "";
     const enum shoal_err rc = restore(&plan, why);
+    bool may_be_repaired = false;
     for (size_t i = 0; i < plan.sources_len; i++) {
+        may_be_repaired |= plan.sources[i].work.checks.wants_repair;
         close_source(&plan.sources[i]);
+    }
+    if (rc == SHOAL_ECORRUPT && may_be_repaired) {
+        return err_set(why, rc, "%s; repeat the restore if `shoal snapshot verify` can repair that",
+                       err_why(why, rc));
     }
     if (rc != SHOAL_OK) {
         return rc;

@@ -97,6 +97,9 @@ static enum shoal_err scrub_and_repair(struct backups_work *work, struct scrub_r
     round->suspects_len = backup_target_suspects(t, round->suspects);
     read_and_report(work, round);
     const bool has_read_all = work->scrub_failure.code == SHOAL_OK;
+    note_failure(work, backup_index_mend(&work->index, work->store, &work->checks.repaired, &cause),
+                 &cause);
+    err_clear(&cause);
     if (work->checks.wants_repair || round->extent == SCRUB_ALL) {
         note_failure(work, backup_damage_repair(work, &cause), &cause);
     }
@@ -114,7 +117,8 @@ static bool has_work(const struct backups_work *work)
     struct backup_target *t = work->site->target;
     uint64_t suspects[BACKUP_SUSPECTS_MAX];
     const bool has_sleepers = atomic_load(&t->has_entries);
-    if (backup_target_suspects(t, suspects) > 0 || work->checks.has_findings) {
+    if (backup_target_suspects(t, suspects) > 0 || work->checks.has_findings ||
+        work->index.is_from_copy) {
         return true;
     }
     if (!work->owner.is_owner && !has_sleepers &&
@@ -166,13 +170,16 @@ static enum shoal_err verify_in_turn(struct backups_work *work, struct verify_re
         TRY(ARRAY_SPLICE(work->arena, out->losses, out->losses_len, NULL, out->losses_len,
                          checks->losses, checks->losses_len));
     }
-    struct errbuf faults[3] = { work->scrub_failure };
+    struct errbuf faults[4] = { work->scrub_failure };
     (void)backup_target_check_expiry(work->site->target, &faults[1]);
     if (round.skipped.count > 0) {
         (void)err_set(&faults[2], SHOAL_EDENIED,
                       "these were NOT checked; repeat at a gateway in their zones: %s%s",
                       round.skipped.text,
                       round.skipped.count > round.skipped.shown ? " and others" : "");
+    }
+    if (work->index.len == 0 && round.parts == 0 && round.skipped.count == 0) {
+        (void)err_set(&faults[3], SHOAL_ENOTFOUND, "the store has no backup");
     }
     for (size_t i = 0; i < sizeof(faults) / sizeof(faults[0]); i++) {
         if (backups__name_store(work->site, faults[i].code, &faults[i]) != SHOAL_OK) {

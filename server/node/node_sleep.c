@@ -5,6 +5,7 @@
 #include "server/node/node_private.h"
 #include "shard/shard_copy.h"
 #include "shard/shard_erase.h"
+#include "shard/shard_fresh.h"
 
 #include <inttypes.h>
 
@@ -72,12 +73,14 @@ bool node_sleep_follow(const struct node *n, uint64_t id, struct shard *shard,
 /* Any replica may be asked for a picture, and it is to show all that was acknowledged. */
 static enum shoal_err catch_up(struct node_shard *h, uint64_t deadline_ns, struct errbuf *why)
 {
-    const struct shard_fresh fresh = { .latest = true };
+    struct shard *shard = node_shard_get(h);
     uint64_t seen = 0;
     enum shoal_err rc = SHOAL_ENOTLEADER;
     for (unsigned i = 0; i < CATCH_UP_TIMES && rc == SHOAL_ENOTLEADER; i++) {
+        const struct shard_fresh fresh = { .latest = !shard_has_all_alone(shard) ||
+                                                     shard_is_closed(shard) };
         err_clear(why);
-        rc = shard_catch_up(node_shard_get(h), &fresh, deadline_ns, &seen, why);
+        rc = shard_catch_up(shard, &fresh, deadline_ns, &seen, why);
     }
     return rc;
 }

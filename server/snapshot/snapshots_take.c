@@ -1,3 +1,4 @@
+#include "base/err_cause.h"
 #include "base/hash.h"
 #include "base/log.h"
 #include "base/mem.h"
@@ -257,8 +258,7 @@ static enum shoal_err take_shard(struct taking *t, const struct catalog_collecti
                                       .slots_end = is_alone ? slots.end : shard->slots_end,
                                       .is_alone = is_alone,
                                       .slots_begin = slots.begin };
-    enum shoal_err rc = err_set(why, SHOAL_EUNAVAILABLE, "no replica of shard %" PRIu64 " is left",
-                                shard->id);
+    enum shoal_err rc = err_set(why, SHOAL_EUNAVAILABLE, "no replica is left");
     uint64_t nodes[CATALOG_REPLICAS_MAX];
     const size_t len = list_nodes(t, shard, nodes);
     t->turn = node_sleep_turn(c, shard);
@@ -279,6 +279,11 @@ static enum shoal_err take_shard(struct taking *t, const struct catalog_collecti
     }
     if (t->is_outdated) {
         return refuse_changed(why, c);
+    }
+    if (rc == SHOAL_EUNAVAILABLE || rc == SHOAL_ENOTLEADER) {
+        return err_because(why, ERR_CAUSE_SHARD_MISSING,
+                           err_prefix(why, SHOAL_EUNAVAILABLE, "shard %zu of `%s` did not answer",
+                                      number, c->name));
     }
     /* A split that has not ended yet will, so the client is to repeat the request. */
     return rc == SHOAL_ECONFLICT ? err_set(why, SHOAL_EUNAVAILABLE, "%s", err_why(why, rc)) : rc;

@@ -145,7 +145,8 @@ def test_a_store_that_comes_back_empty_gets_a_backup_at_once(tmp_path):
     with Shoald(tmp_path / "a", args=args) as a:
         until(lambda: a.times_logged("backup made") and health(a)[0]["state"] == "ok", [a])
         make(a, "books", 1)
-        (tmp_path / "store" / "index.json").unlink()
+        for name in "index-copy.json", "index.json":
+            (tmp_path / "store" / name).unlink()
         until(lambda: [b["collections"] for b in a.ok("GET", "/v1/snapshots")] == [["books"]], [a])
         assert a.times_logged("no longer in the store")
 

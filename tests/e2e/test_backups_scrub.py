@@ -323,3 +323,37 @@ def test_backups_without_a_record_of_checks_are_read_at_the_start(server, store)
     sound = flip(part)
     server.start()
     until(lambda: part.read_bytes() == sound and "oldest_check" in health(server)[0], [server])
+
+
+@pytest.mark.parametrize("harm", [pathlib.Path.unlink, lambda path: os.truncate(path, 40)])
+def test_either_copy_of_the_index_repairs_the_other(server, store, harm):
+    make(server, "c", 50)
+    first = back_up(server)
+    for name in "index.json", "index-copy.json", "index.json":
+        sound = (store / name).read_bytes()
+        harm(store / name)
+        assert restore(server, first)["collections"] == ["c"]
+        assert verify(server)["sound"] and (store / name).read_bytes() == sound
+
+
+def test_a_store_that_has_vanished_is_not_sound(server, store):
+    make(server, "c", 50)
+    back_up(server)
+    store.rename(store.with_name("elsewhere"))
+    report = verify(server)
+    assert not report["sound"] and "has no backup" in str(report)
+
+
+def test_a_backup_without_its_list_keeps_the_parts_that_it_shares(server, store):
+    make(server, "c", 50)
+    first, second = back_up(server), back_up(server)
+    parts = store / f"backups/{first}/0.json"
+    sound = parts.read_bytes()
+    parts.unlink()
+    server.ok("DELETE", f"/v1/snapshots/{second}")
+    assert f"delete the backup {first}" in str(health(server))
+    assert "unfinished" in str(server.call("POST", f"/v1/snapshots/{second}/restore", {})[1])
+    parts.write_bytes(sound)
+    assert restore(server, first)["collections"] == ["c"] and count(server, "c") == 50
+    back_up(server)
+    assert [state for state, _ in states(server)] == ["complete"] * 2

@@ -85,3 +85,18 @@ def test_no_search_fails_after_the_loss_of_one_node(tmp_path, count):
             return is_over
 
         until(outlasts_lease, nodes[1:])
+
+
+def test_the_survivor_of_two_replicas_is_backed_up_and_a_lost_shard_is_named(tmp_path):
+    with processes(tmp_path, 2) as (first, second):
+        create(first, "two", 2, 2)
+        create(first, "one", 1, 2)
+        await_replicas([first, second], 4, 3 * len(POINTS))
+        (remote,) = first.ok("GET", "/collections/one/cluster")["remote_shards"]
+        second.kill()
+        until(lambda: first.call("POST", "/collections/two/snapshots")[0] == 200, [first])
+        named = f"shard {remote['shard_id']} of `one` did not answer"
+        for status, answer in search(first, "one"), first.call("POST", "/collections/one/snapshots"):
+            assert status == 503 and named in str(answer) and "shard_missing" in str(answer)
+        partial = first.call("POST", "/collections/one/points/query?partial=true", {"query": [1]})
+        assert partial[1]["coverage"]["shards_missing"] == [remote["shard_id"]]

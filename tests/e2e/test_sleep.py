@@ -203,7 +203,7 @@ def test_lost_and_damaged_objects_are_named_and_a_backup_mends_them(tmp_path):
         for path in store.glob("sleeping/*.json"):
             if path.name[:16] != damaged.name[:16]:
                 path.unlink()
-        for name, text in (("damaged", "other bytes"), ("lost", "has lost")):
+        for name, text in (("damaged", "is damaged"), ("lost", "has lost")):
             status, answer = server.call("GET", f"/collections/{name}")
             assert status == 500 and text in answer["status"]["error"]
         told = server.ok("GET", "/v1/status")

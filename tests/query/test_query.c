@@ -246,7 +246,7 @@ static void test_a_failing_shard_is_left_out_and_counted(void **state)
     }
     f->ctx.partial = NULL;
     assert_int_equal(query_search(f->collection, &f->ctx, &q, &a, &f->why), SHOAL_EUNAVAILABLE);
-    assert_non_null(strstr(f->why.text, "2 of 3 shards answered: shard 101 of `"));
+    assert_non_null(strstr(f->why.text, "2 of 3 shards answered: shard 1 of `"));
     assert_true(query_lacks_shard(SHOAL_EUNAVAILABLE, &f->why));
 }
 
@@ -281,7 +281,7 @@ static void test_no_failure_of_a_shard_gives_a_partial_answer_unasked(void **sta
         f->scripts[1]->fetch_rc = rc;
         assert_int_equal(query_search(f->collection, &f->ctx, &q, &a, &f->why),
                          rc == SHOAL_ETIMEOUT ? rc : SHOAL_EUNAVAILABLE);
-        assert_non_null(strstr(f->why.text, "shard 101 of `"));
+        assert_non_null(strstr(f->why.text, "shard 1 of `"));
     }
 }
 
@@ -356,9 +356,9 @@ static void test_shards_lost_in_different_steps_add_up(void **state)
     assert_int_equal(query_search(f->collection, &f->ctx, &q, &a, &f->why), SHOAL_OK);
     assert_int_equal(a.coverage.asked, SHARDS);
     assert_int_equal(a.coverage.answered, SHARDS - 2);
-    assert_int_equal(a.coverage.missing[0], 101);
-    assert_int_equal(a.coverage.missing[1], 102);
-    assert_int_equal(a.coverage.missing[2], 0);
+    assert_int_equal(a.coverage.missing[0], 1);
+    assert_int_equal(a.coverage.missing[1], 2);
+    assert_int_equal(a.coverage.missing_len, 2);
     struct query_coverage c;
     coverage_begin(&c, f->collection);
     coverage_lose(&c, 1);
