@@ -2,11 +2,13 @@
  * made or rotated it, and nowhere else. */
 #include "base/flows.h"
 #include "base/scope.h"
+#include "limit/ledger.h"
 #include "server/auth/access.h"
 #include "server/catalog/catalog_command.h"
 #include "server/catalog/tenant_record.h"
 #include "server/catalog/zones_json.h"
 #include "server/directory/directory_version.h"
+#include "server/directory/vitals.h"
 #include "server/gateway/gateway_config.h"
 #include "server/limits/rule_follower.h"
 #include "server/service/admin/tenant_deletion.h"
@@ -268,10 +270,31 @@ static void return_shares(struct call *call)
     }
 }
 
+/* What 0.6.0 has counted is found only by the present names of the rules (limit/ledger.h). So their
+ * budgets take it over before the names change. */
+static enum shoal_err inherit_quotas(struct call *call)
+{
+    struct directory *d = call_directory(call);
+    SCOPED(catalog_map_unref) struct catalog_map *m = gateway_map(call->gateway);
+    const struct catalog_tenant *t = catalog_tenants_find(m, call->names[0]);
+    struct ledger_ask asks[LIMIT_RULES_MAX];
+    struct ledger_grant grants[LIMIT_RULES_MAX];
+    size_t len = 0;
+    for (size_t i = 0; t != NULL && t->rules != NULL && i < t->rules->len; i++) {
+        len += ledger_name_budget(LIMIT_TENANT, call->names[0], &t->rules->rules[i],
+                                  directory_time_s(d, TIME_OF_QUOTAS), &asks[len]);
+    }
+    return len == 0 || directory_version(d) < CLUSTER_0_7
+               ? SHOAL_OK
+               : directory_lend(d, asks, len, call->ctx.deadline_ns, grants, &call->why);
+}
+
 static enum shoal_err change_tenant(struct call *call, const void *request, void *reply)
 {
+    const bool has_limits = ((const struct tenant_request *)request)->limits.data != NULL;
+    TRY(has_limits ? inherit_quotas(call) : SHOAL_OK);
     TRY(edit_tenant(call, set_members, request, NULL));
-    if (((const struct tenant_request *)request)->limits.data != NULL) {
+    if (has_limits) {
         return_shares(call);
     }
     return get_tenant(call, NULL, reply);
