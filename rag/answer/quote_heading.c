@@ -4,6 +4,7 @@
 #include "rag/question/phrase.h"
 #include "text/code.h"
 #include "text/date.h"
+#include "text/heading_path.h"
 #include "text/parts.h"
 
 /* A line such as "Default: 5" looks like a heading of what follows, and may be what is asked. */
@@ -52,4 +53,14 @@ enum shoal_err quote_heading_set(const struct candidates *all, const struct snip
     }
     const struct snippet above = { .outer = s->outer, .heading = s->heading, .lead = s->lead };
     return snippet_join(&above, all->ctx->arena, &q->above);
+}
+
+struct slice quote_heading_nearest(const struct passage *p, size_t part)
+{
+    struct slice heading = snippet_of(&p->parts, part).heading;
+    struct slice path = heading.len > 0 ? SLICE_LIT("") : p->section;
+    for (struct slice next; heading_path_next(&path, &next);) {
+        heading = next;
+    }
+    return slice_equal(heading, p->title) ? SLICE_LIT("") : heading;
 }

@@ -17,5 +17,7 @@
 SHOAL_MUST_CHECK enum shoal_err quote_heading_set(const struct candidates *all,
                                                   const struct snippet *s,
                                                   struct candidate_quote *q);
+/* Returns the heading of a part's section, or an empty slice if there is none but the title. */
+struct slice quote_heading_nearest(const struct passage *p, size_t part);
 
 #endif

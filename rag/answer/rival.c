@@ -1,6 +1,8 @@
 #include "rag/answer/rival.h"
 
 #include "base/scope.h"
+#include "rag/answer/edition.h"
+#include "rag/answer/verify.h"
 
 #include <math.h>
 
@@ -143,17 +145,9 @@ static enum shoal_err answer_alike(const struct answer_candidate *a,
 
 /* If neither is likely enough to be given, a language model may still answer. */
 static enum shoal_err draft_conflict(const struct candidates *all, struct answer_candidate said,
-                                     const struct answer_candidate *rival, struct answer_draft *out)
+                                     struct candidate_quote rival, struct answer_draft *out)
 {
-    bool is_conflict = false;
-    if (answer_alike(&said, rival, all->ctx->arena, &is_conflict) != SHOAL_OK) {
-        return SHOAL_ENOMEM;
-    }
-    if (!is_conflict) { /* The question may mean the other one, which is among the sources. */
-        said.confidence = fminf(said.confidence, calibration_unverified_max());
-        return candidate_draft(&said, all->found, all->ctx->arena, out);
-    }
-    said.quotes[1] = rival->quotes[0];
+    said.quotes[1] = rival;
     said.quotes_len = 2;
     for (size_t i = 0; i < said.quotes_len; i++) {
         said.quotes[i].heading = said.quotes[i].passage->document;
@@ -165,11 +159,54 @@ static enum shoal_err draft_conflict(const struct candidates *all, struct answer
     return rc;
 }
 
+/* The question may mean the other document, which is among the sources. */
+static enum shoal_err draft_unverified(const struct candidates *all, struct answer_candidate said,
+                                       struct answer_draft *out)
+{
+    said.confidence = fminf(said.confidence, calibration_unverified_max());
+    return candidate_draft(&said, all->found, all->ctx->arena, out);
+}
+
+/* Finds a later section that lacks the answer, unless the question names the earlier edition. */
+static enum shoal_err find_later(const struct candidates *all, const struct answer_candidate *best,
+                                 struct later_section *out)
+{
+    const struct candidate_quote *own = &best->quotes[0];
+    bool is_apart = false;
+    bool agrees = false;
+    TRY(edition_find_later(all->found, own, out));
+    if (out->quote.passage == NULL) {
+        return SHOAL_OK;
+    }
+    TRY(is_named_apart(all, own->passage, out->quote.passage, &is_apart));
+    TRY(verify_has_words(out->quote.text, best->words.len > 0 ? best->words : own->text,
+                         all->ctx->arena, &agrees));
+    out->quote.passage = is_apart || agrees || best->step != ANSWER_STEP_READ ? NULL
+                                                                              : out->quote.passage;
+    return SHOAL_OK;
+}
+
 enum shoal_err rival_draft(const struct candidates *all, struct answer_draft *out)
 {
     const struct answer_candidate *best = candidates_best(all);
     const struct answer_candidate *rival = NULL;
+    struct later_section later;
+    bool is_alike = false;
     TRY(find_rival(all, best, &rival));
-    return rival != NULL ? draft_conflict(all, *best, rival, out)
+    TRY(rival != NULL ? answer_alike(best, rival, all->ctx->arena, &is_alike) : SHOAL_OK);
+    if (is_alike) {
+        return draft_conflict(all, *best, rival->quotes[0], out);
+    }
+    TRY(find_later(all, best, &later));
+    if (later.quote.passage != NULL && !later.is_unsure) {
+        return draft_conflict(all, *best, later.quote, out);
+    }
+    if (later.quote.passage != NULL) {
+        TRY(draft_unverified(all, *best, out));
+        out->is_unverifiable = true;
+        out->note = SLICE_LIT("(A later document of the same name may say otherwise.)");
+        return SHOAL_OK;
+    }
+    return rival != NULL ? draft_unverified(all, *best, out)
                          : candidate_draft(best, all->found, all->ctx->arena, out);
 }

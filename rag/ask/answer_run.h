@@ -10,6 +10,7 @@
 #include "rag/answer/draft.h"
 #include "rag/ask/ask.h"
 #include "rag/question/answer_kind.h"
+#include "rag/question/earlier.h"
 #include "rag/retrieve/passages.h"
 
 #define ANSWER_BYTES_MAX (1u << 20)
@@ -40,6 +41,7 @@ struct answer_run {
     bool is_held; /* What is said may still be taken back, so the listener does not get it yet. */
     struct answer *out;
     struct slice question;     /* as it was understood */
+    struct earlier_questions earlier;
     struct answer_draft draft; /* the best so far; its passages are set once ask_steps.c is done */
     const struct passages *hits; /* of the search for that draft, in their own order */
     struct message_intent message;

@@ -1,5 +1,7 @@
 /* The order of the steps that make drafts before a language model writes. ask.h lists them. */
 #include "base/scope.h"
+#include "rag/answer/conditions.h"
+#include "rag/answer/procedure.h"
 #include "rag/ask/step.h"
 #include "rag/ask/understand.h"
 
@@ -15,6 +17,7 @@ static enum shoal_err understand(struct step_state *s, const struct chat_message
         TRY(step__join(s->whole.topic, s->whole.answer, a->ctx->arena, &s->topic));
     }
     a->question = s->whole.question;
+    a->earlier = s->whole.earlier;
     (void)answer__trace(a, ANSWER_STEP_UNDERSTAND, "\"%.*s\" wants %s", STEP_TEXT(a->question),
                         answer_kind_word(answer_kind_of(a->question, &asking)));
     return SHOAL_OK;
@@ -54,6 +57,28 @@ static enum shoal_err run_steps(struct step_state *s, struct errbuf *why)
     return s->whole.is_ellipsis ? check_news(s) : SHOAL_OK;
 }
 
+static enum shoal_err check_quotes(struct answer_run *a)
+{
+    struct answer_draft *d = &a->draft;
+    if (!answer_draft_is_quoted(d) || d->sentences_len == 0 ||
+        d->confidence < calibration.fitted.verified_min) {
+        return SHOAL_OK;
+    }
+    const struct cited_evidence evidence = { d->sentences, d->sentences_len, d->passages->list };
+    const struct slice unmet = conditions_find_unmet(a->question, a->earlier, evidence);
+    bool may_go_on = false;
+    TRY(procedure_may_go_on(a->question, d, a->ctx->arena, &may_go_on));
+    if (unmet.len == 0 && !may_go_on) {
+        return SHOAL_OK;
+    }
+    SCOPED(buf_release) struct buf note = buf_make(ANSWER_BYTES_MAX);
+    d->confidence = calibration_unverified_max();
+    TRY(unmet.len > 0 ? buf_printf(&note, "(Not verified: the quote does not say \"%.*s\".)",
+                                   STEP_TEXT(unmet))
+                      : buf_append_str(&note, "(Not verified: further steps may follow.)"));
+    return answer_draft_note(d, buf_slice(&note), a->ctx->arena);
+}
+
 enum shoal_err answer__draft(struct answer_run *a, struct slice question,
                              const struct chat_message *history, size_t history_len,
                              struct errbuf *why)
@@ -77,5 +102,6 @@ enum shoal_err answer__draft(struct answer_run *a, struct slice question,
                             a->ctx->arena);
     a->hits = s.found;
     const struct answer_search search = step__search(&s);
-    return rc == SHOAL_OK ? section_complete(&search, &a->draft, why) : rc;
+    rc = rc == SHOAL_OK ? section_complete(&search, &a->draft, why) : rc;
+    return rc == SHOAL_OK ? check_quotes(a) : rc;
 }

@@ -11,6 +11,7 @@ static struct compute_request compute_request_of(const struct step_state *s)
         .ctx = a->ctx,
         .filter = s->filter,
         .question = a->question,
+        .earlier = a->earlier,
         .provenance = &a->out->provenance,
     };
 }

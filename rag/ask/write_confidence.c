@@ -1,6 +1,7 @@
 /* How likely an answer is right that a language model has written. */
 #include "base/scan.h"
 #include "rag/answer/candidate.h"
+#include "rag/answer/conditions.h"
 #include "rag/ask/answer_run.h"
 #include "rag/retrieve/ranking.h"
 
@@ -99,8 +100,11 @@ enum shoal_err answer__weigh_written(struct answer_run *a, struct trace_step *en
         const float earned = fmaxf(a->draft.confidence, calibration.fitted.answer_min);
         a->out->confidence = a->draft.passages->is_scored ? fminf(checked, earned) : checked;
     }
+    const struct cited_evidence evidence = { a->out->sentences, a->out->sentences_len,
+                                             a->draft.passages->list };
     if (!is_verifiable || !is_read || !has_opening_of_draft(a) || a->lacks_some ||
         a->draft.is_unverifiable ||
+        conditions_find_unmet(a->question, a->earlier, evidence).len > 0 ||
         (a->needs_calculation && !checks.is_calculated &&
          answer_draft_form(&a->draft, a->out->sentences).has_row)) {
         a->out->confidence = fminf(a->out->confidence, calibration_unverified_max());

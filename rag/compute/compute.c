@@ -266,6 +266,7 @@ enum shoal_err compute_answer(const struct compute_request *r, struct passages *
     if (!terms_read(r->question, &s.terms) || s.terms.is_yes_no) {
         return SHOAL_OK;
     }
+    s.terms.earlier = r->earlier;
     const enum shoal_err rc = answer_from_tables(&s, out);
     table_choice_release(&s);
     return rc;

@@ -11,6 +11,7 @@
 #include "models/routing/model_router.h"
 #include "query/query.h"
 #include "rag/compute/cited_cells.h"
+#include "rag/question/earlier.h"
 #include "rag/retrieve/provenance.h"
 #include "server/gateway/gateway.h"
 
@@ -20,6 +21,7 @@ struct compute_request {
     const struct query_context *ctx;
     const struct filter *filter; /* NULL: none */
     struct slice question;
+    struct earlier_questions earlier;
     struct provenance *provenance; /* It gets the documents that a result has drawn on. */
 };
 

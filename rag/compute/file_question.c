@@ -110,6 +110,35 @@ static bool names_meeting(const struct question_terms *q, struct slice text)
     return false;
 }
 
+struct file_edition file_edition_of(struct slice path, struct slice title, struct slice date)
+{
+    struct file_edition edition = { .date = 0 };
+    const struct slice texts[] = { path, title, date };
+    int most = 0;
+    for (size_t i = 0; i < sizeof(texts) / sizeof(*texts); i++) {
+        struct version_number version;
+        struct date d;
+        const int precision = date_find(texts[i], &d) ? 1 + (d.month != 0) + (d.day != 0) : 0;
+        /* The report of 2023 may have been saved in 2025, which makes it no later. */
+        if (precision > most && (most == 0 || d.year == edition.date / 10000)) {
+            edition.date = date_key(&d);
+            most = precision;
+        }
+        if (edition.version == 0 && version_find(texts[i], &version)) {
+            edition.version = version.key;
+        }
+    }
+    return edition;
+}
+
+int file_edition_compare(struct file_edition a, struct file_edition b)
+{
+    const bool by_date = a.date != 0 && b.date != 0 && a.date != b.date;
+    const uint64_t x = by_date ? a.date : a.version;
+    const uint64_t y = by_date ? b.date : b.version;
+    return x == 0 || y == 0 ? 0 : (x > y) - (x < y);
+}
+
 struct file_rank file_phrase_rank(const struct question_terms *q, const struct file_phrase *phrase,
                                   struct slice path, struct slice title, struct slice date)
 {
@@ -128,21 +157,7 @@ struct file_rank file_phrase_rank(const struct question_terms *q, const struct f
         rank.words += i != phrase->noun && q->roles[i] == ROLE_CONTENT && is_name &&
                       (token_is_in(t, path) || token_is_in(t, title));
     }
-    const struct slice texts[] = { path, title, date };
-    int most = 0;
-    for (size_t i = 0; i < sizeof(texts) / sizeof(*texts); i++) {
-        struct version_number version;
-        struct date d;
-        const int precision = date_find(texts[i], &d) ? 1 + (d.month != 0) + (d.day != 0) : 0;
-        /* The report of 2023 may have been saved in 2025, which makes it no later. */
-        if (precision > most && (most == 0 || d.year == rank.date / 10000)) {
-            rank.date = date_key(&d);
-            most = precision;
-        }
-        if (rank.version == 0 && version_find(texts[i], &version)) {
-            rank.version = version.key;
-        }
-    }
+    rank.edition = file_edition_of(path, title, date);
     return rank;
 }
 
@@ -172,10 +187,7 @@ static int compare(const struct file_phrase *phrase, const struct file_rank *a,
     if (a->words != b->words) {
         return a->words > b->words ? 1 : -1;
     }
-    const bool by_date = a->date != 0 && b->date != 0 && a->date != b->date;
-    const uint64_t x = by_date ? a->date : a->version;
-    const uint64_t y = by_date ? b->date : b->version;
-    const int order = x == 0 || y == 0 ? 0 : (x > y) - (x < y);
+    const int order = file_edition_compare(a->edition, b->edition);
     return phrase->is_latest ? order : -order;
 }
 
@@ -186,7 +198,8 @@ size_t file_phrase_choose(const struct file_phrase *phrase, const struct file_ra
     size_t ranked = 0;
     bool is_tied = false;
     for (size_t i = 0; i < len; i++) {
-        if (ranks[i].words == 0 || (ranks[i].date == 0 && ranks[i].version == 0)) {
+        const struct file_edition *e = &ranks[i].edition;
+        if (ranks[i].words == 0 || (e->date == 0 && e->version == 0)) {
             continue;
         }
         const int order = best == SIZE_MAX ? 1 : compare(phrase, &ranks[i], &ranks[best]);

@@ -24,15 +24,24 @@ struct file_phrase {
 
 bool file_phrase_read(const struct question_terms *q, struct file_phrase *out);
 
-/* How well the path and title of a document fit the phrase, and where it stands in time. */
-struct file_rank {
-    size_t words; /* of the question that they have; 0: they lack the noun */
+/* Where a document stands in time. A member is 0 if it is not known. */
+struct file_edition {
     uint32_t date;
     uint64_t version;
 };
 
 /* `date` is that of the document's metadata, and counts if its path and title have none as exact.
  */
+struct file_edition file_edition_of(struct slice path, struct slice title, struct slice date);
+/* Returns 1 if `a` is the later one, -1 if `b` is, and 0 if that cannot be told. */
+int file_edition_compare(struct file_edition a, struct file_edition b);
+
+/* How well the path and title of a document fit the phrase. */
+struct file_rank {
+    size_t words; /* of the question that they have; 0: they lack the noun */
+    struct file_edition edition;
+};
+
 struct file_rank file_phrase_rank(const struct question_terms *q, const struct file_phrase *phrase,
                                   struct slice path, struct slice title, struct slice date);
 /* Tells whether the question asks for the date of that document, and for nothing that stands in it.

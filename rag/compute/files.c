@@ -341,10 +341,11 @@ enum shoal_err files_choose(const struct compute_request *r, struct file_choice 
     }
     const struct passage *p = &f.list[chosen];
     provenance_add_passages(r->provenance, p, 1, r->ctx->arena);
-    if (ranks[chosen].date != 0 && file_phrase_asks_date(&q, &phrase, p->document, p->title)) {
+    const uint32_t date = ranks[chosen].edition.date;
+    if (date != 0 && file_phrase_asks_date(&q, &phrase, p->document, p->title)) {
         out->document = p->document;
         out->confidence = calibration_verified();
-        return put_date(ranks[chosen].date, p->document, r->ctx->arena, &out->answer);
+        return put_date(date, p->document, r->ctx->arena, &out->answer);
     }
     return put_choice(r, &q, phrase.rank, p, out);
 }

@@ -296,8 +296,8 @@ static const char *const lists[LEXICON_LISTS][LEXICON_LANGUAGES] = {
         "salario,sueldo,tarifa",
     },
     [LIST_ANY_AMOUNT] = {
-        "amount*,value*,money,dollar*,spend,spent,earn,earns,earned,worth",
-        "betrag,wert,ausgegeben",
+        "amount*,value*,money,dollar*,worth",
+        "betrag,wert",
         "montant*,valeur",
         "importe*,monto,valor",
     },

@@ -6,6 +6,7 @@
 
 #include <math.h>
 #include <stdlib.h>
+#include <strings.h>
 
 #define LABEL_WORDS_MAX 24
 #define LABEL_BYTES_MAX 200 /* A longer cell is prose, and names nothing. */
@@ -378,13 +379,28 @@ static void add_candidates(const struct linker *l, struct slice text, size_t col
     }
 }
 
+/* Returns the joining words that are all of the text. */
+static term_set match_joining(const struct question_terms *q, term_set joining, struct slice text)
+{
+    term_set matches = 0;
+    for (term_set rest = joining; rest != 0; rest &= rest - 1) {
+        const struct word_token *t = &q->tokens[terms_first(rest)];
+        if (t->len == text.len && strncasecmp(t->text, text.data, text.len) == 0) {
+            matches |= term_bit(terms_first(rest));
+        }
+    }
+    return matches;
+}
+
 void linking_find(const struct table *t, const struct question_terms *q,
                   struct link_candidates *out)
 {
     const struct linker l = linker_of(t, q);
     struct linker splitter = l;
     splitter.splits_case = true;
-    out->len = out->in_names = out->in_values = 0;
+    /* No value stands where the verb of "what is" does. */
+    const term_set joining = terms_where(q, role_joins) & ~(terms_with(q, ROLE_WHAT) << 1);
+    out->len = out->in_names = out->in_values = out->are_values = 0;
     for (size_t c = 0; c < t->columns_len; c++) {
         out->in_names |= match_text(&l, t->columns[c].name);
         add_candidates(&l, t->columns[c].name, c, 0, out);
@@ -396,6 +412,7 @@ void linking_find(const struct table *t, const struct question_terms *q,
             const struct slice text = column->values[v].text;
             const term_set matches = match_text(&l, text);
             out->in_values |= matches;
+            out->are_values |= match_joining(q, joining, text);
             if (matches != 0 && text.len <= LABEL_BYTES_MAX) {
                 add_candidates(&l, text, c, v, out);
             }

@@ -38,6 +38,7 @@ struct link_candidates {
     size_t len;
     term_set in_names;  /* terms that the name of any column has */
     term_set in_values; /* terms that any value has */
+    term_set are_values; /* joining words that are also all of a value, as "in" is of "IN" */
 };
 
 /* Words of the question, and the values of one column or the columns that they name alike. */

@@ -3,6 +3,9 @@
 #include "base/buf.h"
 #include "base/mem.h"
 #include "base/scan.h"
+#include "base/scope.h"
+#include "rag/compute/accounting.h"
+#include "rag/compute/table_follow_up.h"
 #include "rag/compute/verification.h"
 #include "text/sentence.h"
 
@@ -20,6 +23,7 @@ struct table_solver {
     struct table_links links;
     term_set in_caption, in_prose;
     bool has_sentence;
+    const struct table_follow_up *follow_up;
     struct table_answer answers[READINGS]; /* of the readings that have one */
     size_t len;
 };
@@ -258,8 +262,8 @@ static bool leaves_out_group(const struct table_solver *s, const struct selected
     return false;
 }
 
-static void doubt_words(const struct table_solver *s, const struct planned_query *plan,
-                        struct table_answer *a)
+static void doubt_words(const struct table_solver *s, const struct planner_input *in,
+                        const struct planned_query *plan, struct table_answer *a)
 {
     const struct question_terms *q = s->question;
     const struct table_result *r = &a->result;
@@ -271,7 +275,8 @@ static void doubt_words(const struct table_solver *s, const struct planned_query
      * begins with "can" wants yes or no. */
     const term_set verbs = (plan->verbs & ~in_table) |
                            (plan->query.aggregate == AGGREGATE_NONE ? modals & ~term_bit(0) : 0);
-    bool has_lost_word = false;
+    term_set lost = 0;   /* It matters that they are left out. */
+    term_set unused = 0; /* It may matter. */
     for (size_t i = 0; i < q->len; i++) {
         const term_set bit = term_bit(i);
         const struct word_token *t = &q->tokens[i];
@@ -289,7 +294,8 @@ static void doubt_words(const struct table_solver *s, const struct planned_query
             a->left_out |= bit;
             continue;
         }
-        has_lost_word = has_lost_word || weight > 0;
+        lost |= weight > 0 ? bit : 0;
+        unused |= bit;
         if ((bit & (in_table | s->in_prose) & ~modals) != 0 && !t->is_number) {
             d->of[(bit & in_table) != 0 ? DOUBT_OTHER_CELL : DOUBT_PROSE_WORD] += weight;
         } else {
@@ -297,7 +303,8 @@ static void doubt_words(const struct table_solver *s, const struct planned_query
         }
     }
     const bool reads_all = plan->rows_named == 0 || d->of[DOUBT_GUESSED_COLUMN] > 0;
-    d->of[DOUBT_LOST_FILTER] = !s->table->is_report && reads_all && has_lost_word ? 1 : 0;
+    d->of[DOUBT_LOST_FILTER] = !s->table->is_report && reads_all && lost != 0 ? 1 : 0;
+    a->left_over = accounting_left_over(in, &s->candidates, &a->query, unused);
     if (leaves_out_group(s, &r->first, plan->used | in_result | s->in_caption)) {
         d->of[DOUBT_RIVAL_LABEL] = 1;
     }
@@ -450,7 +457,8 @@ static enum shoal_err try_reading(struct table_solver *s, const struct planner_i
     if (!planner_make(in, &plan)) {
         return SHOAL_OK;
     }
-    *a = (struct table_answer){ .query = plan.query, .doubts = plan.doubts };
+    const char *guess = table_follow_up_apply(s->follow_up, in, &plan);
+    *a = (struct table_answer){ .query = plan.query, .doubts = plan.doubts, .guess = guess };
     const enum shoal_err rc = table_query_run(s->table, &a->query, &a->result);
     if (rc != SHOAL_OK || !judge_shape(s->table, &plan, a)) {
         return rc;
@@ -458,7 +466,7 @@ static enum shoal_err try_reading(struct table_solver *s, const struct planner_i
     if (table_query_misses_dates(s->table, &a->query, &(struct date_span){ 0, 0 })) {
         a->doubts.of[DOUBT_NO_ROWS] = fmaxf(a->doubts.of[DOUBT_NO_ROWS], 1);
     }
-    doubt_words(s, &plan, a);
+    doubt_words(s, in, &plan, a);
     a->doubts.of[DOUBT_SENTENCE] = s->has_sentence && !is_calculated(&a->query) ? 1 : 0;
     a->names_rows = plan.names_row && plan.query.arithmetic != ARITHMETIC_SHARE;
     a->confidence = doubts_confidence(&a->doubts);
@@ -513,13 +521,15 @@ static enum shoal_err try_readings(struct table_solver *s, struct table_answer *
     out->is_linked = labels != 0;
     out->needs_calculation = labels != 0 && (terms_with(q, ROLE_PROSE) | terms_modals(q)) == 0 &&
                              ((terms_where(q, role_spans_rows) & ~labels) != 0 ||
+                              out->left_over != 0 ||
                               (table_query_calculates(&out->query) && !out->names_rows));
     return SHOAL_OK;
 }
 
-enum shoal_err table_answer_find(const struct table *t, const struct question_terms *question,
-                                 const struct table_context *context, struct table_answer *out,
-                                 struct errbuf *why)
+static enum shoal_err solve(const struct table *t, const struct question_terms *question,
+                            const struct table_context *context,
+                            const struct table_follow_up *follow_up, struct table_answer *out,
+                            struct errbuf *why)
 {
     struct buf caption;
     memset(out, 0, sizeof(*out));
@@ -535,6 +545,7 @@ enum shoal_err table_answer_find(const struct table *t, const struct question_te
         s->question = question;
         s->caption = buf_slice(&caption);
         s->prose = context->prose;
+        s->follow_up = follow_up;
         s->in_caption = terms_in(question, s->caption);
         read_prose(s);
         linking_find(t, question, &s->candidates);
@@ -543,4 +554,21 @@ enum shoal_err table_answer_find(const struct table *t, const struct question_te
     mem_free(s);
     buf_release(&caption);
     return rc == SHOAL_OK ? rc : err_set(why, rc, "no memory is left for a query on a table");
+}
+
+enum shoal_err table_answer_find(const struct table *t, const struct question_terms *question,
+                                 const struct table_context *context, struct table_answer *out,
+                                 struct errbuf *why)
+{
+    static const struct table_follow_up alone = { .is_continued = false };
+    struct table_follow_up follow_up = { .is_continued = question->earlier.is_continued };
+    for (size_t i = question->earlier.len; i-- > 0;) {
+        struct question_terms earlier;
+        memset(out, 0, sizeof(*out));
+        if (terms_read(question->earlier.list[i], &earlier)) {
+            TRY(solve(t, &earlier, context, &alone, out, why));
+        }
+        table_follow_up_add(&follow_up, out);
+    }
+    return solve(t, question, context, &follow_up, out, why);
 }

@@ -23,8 +23,9 @@ struct table_answer {
     struct table_query query;
     struct table_result result;
     struct doubts doubts;
-    term_set left_out; /* verbs that the table lacks, and that the answer must say it ignores */
-    term_set mended;   /* words that were taken for mistyped values, which it must say too */
+    term_set left_over; /* words that neither the query nor the table's title accounts for */
+    term_set left_out;  /* verbs that the table lacks, and that the answer must say it ignores */
+    term_set mended;    /* words that were taken for mistyped values, which it must say too */
     struct slice meant[TERMS_MAX]; /* for each of those, the value */
     float confidence;              /* 0: the table has no answer */
     const char *guess;      /* what keeps it from being verified, as a clause; NULL: nothing */

@@ -538,6 +538,11 @@ void table_wording_put_notes(const struct table *t, const struct table_answer *a
                          (int)utf8_cut(unsure->text, ROW_BYTES_MAX), unsure->text.data,
                          table_doubt(unsure));
     }
+    if (a->left_over != 0) {
+        const struct word_token *term = &q->tokens[terms_first(a->left_over)];
+        (void)buf_printf(out, "\n(Not verified: the query leaves out \"%.*s\".)",
+                         (int)(term->end - term->begin), q->text.data + term->begin);
+    }
     if (a->guess != NULL && out->len == before) {
         (void)buf_printf(out, "\n(Not verified: %s.)", a->guess);
     }

@@ -34,6 +34,16 @@ static bool read_tokens(struct question_terms *q)
     return q->len > 0;
 }
 
+/* In "from the us" nothing else is left to be the article's noun. */
+static bool is_noun(const struct question_terms *q, size_t term)
+{
+    enum word_role next = ROLE_STOP;
+    if (term + 1 < q->len) {
+        (void)lexicon_match(q->language, &q->tokens[term + 1], q->len - term - 1, &next);
+    }
+    return term > 0 && slice_is(token_slice(&q->tokens[term - 1]), "the") && role_joins(next);
+}
+
 /* Gives the terms their roles, and returns how many have one. */
 static size_t read_roles(struct question_terms *q)
 {
@@ -48,8 +58,8 @@ static size_t read_roles(struct question_terms *q)
         enum word_role role;
         size_t len = lexicon_match(q->language, t, q->len - i, &role);
         /* "IT", "US" and the "A" of "plan A" are names. */
-        if (role_joins(role) && t->is_upper && i > 0 && !is_shouted &&
-            !slice_is(token_slice(t), "i")) {
+        const bool is_name = t->is_upper && i > 0 && !is_shouted && !slice_is(token_slice(t), "i");
+        if ((role_joins(role) && is_name) || (role == ROLE_STOP && is_noun(q, i))) {
             role = ROLE_CONTENT;
         }
         known += role == ROLE_CONTENT ? 0 : len;

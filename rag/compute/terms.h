@@ -6,6 +6,7 @@
 #define SHOAL_RAG_COMPUTE_TERMS_H
 
 #include "rag/compute/lexicon.h"
+#include "rag/question/earlier.h"
 #include "text/date.h"
 #include "text/number.h"
 
@@ -34,6 +35,7 @@ struct question_terms {
     struct term_date dates[TERMS_DATES_MAX];
     size_t dates_len;
     bool is_yes_no;
+    struct earlier_questions earlier; /* The caller sets them; terms_read() leaves none. */
 };
 
 /* Returns false if the question is empty, or has more terms or dates than fit. */

@@ -3,6 +3,9 @@
 #include "base/scan.h"
 #include "base/utf8.h"
 #include "text/date.h"
+#include "text/number.h"
+
+#include <strings.h>
 
 #define STEM_BYTES_MIN 3
 #define TYPO_BYTES_MIN 7
@@ -195,4 +198,16 @@ bool token_is_in(const struct word_token *token, struct slice text)
         }
     }
     return false;
+}
+
+bool token_is_said(const struct word_token *token, struct slice text)
+{
+    const struct slice word = token_slice(token);
+    const char *sign = line_begins(word, "dollar") ? "$" : line_begins(word, "eur") ? "€" : NULL;
+    if (sign != NULL && text.len > 0 && memmem(text.data, text.len, sign, strlen(sign)) != NULL) {
+        return true;
+    }
+    const struct slice code = number_find_currency(text);
+    return token_is_in(token, text) ||
+           (code.len == strlen("EUR") && strncasecmp(token->text, code.data, code.len) == 0);
 }

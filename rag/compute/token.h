@@ -43,6 +43,8 @@ bool token_is_alike(const struct word_token *a, const struct word_token *b);
 bool token_is_typo(const struct word_token *a, const struct word_token *b);
 /* Returns whether a token of the text is alike. */
 bool token_is_in(const struct word_token *token, struct slice text);
+/* Does as token_is_in, but also finds "euros" in "€5" and in "5 EUR". */
+bool token_is_said(const struct word_token *token, struct slice text);
 
 static inline struct slice token_slice(const struct word_token *t)
 {

@@ -130,7 +130,7 @@ static void check_words(const struct verifier *v)
                               v->table->columns[query->first.columns[0]].kind == COLUMN_NUMBER);
     const bool is_one_number = query->aggregate != AGGREGATE_NONE && query->group_by == TABLE_NONE;
     const bool asks_degree = slice_is(token_slice(&q->tokens[0]), "how");
-    guess_if(v, v->answer->left_out != 0, UNUSED_WORD);
+    guess_if(v, (v->answer->left_out | v->answer->left_over) != 0, UNUSED_WORD);
     guess_if(v,
              query->aggregate == AGGREGATE_NONE && !is_ranked && v->plan->labels == 0 &&
                  query->first.conditions_len == 0 && !v->plan->has_row_noun,
@@ -141,6 +141,14 @@ static void check_words(const struct verifier *v)
     guess_if(v, says(v, ROLE_HOW_MANY) && is_ranked, OTHER_OPERATION);
     guess_if(v, says_one_of(v, LIST_WHO) && is_one_number && !counts, OTHER_OPERATION);
     guess_if(v, says_one_of(v, LIST_DISTINCT) && v->subject == NULL, UNUSED_WORD);
+    /* ".9" is not 9, and "the 1990s" are not 1990. */
+    for (size_t i = 1; i < q->len; i++) {
+        const struct word_token *t = &q->tokens[i];
+        const bool has_point = q->text.data[t->begin - 1] == '.' && t[-1].end < t->begin - 1;
+        const bool is_decade = i + 1 < q->len && t[1].begin == t->end &&
+                               slice_is(token_slice(t + 1), "s") && t->len == strlen("1990");
+        guess_if(v, t->is_number && (has_point || is_decade), "a number was read only in part");
+    }
     /* Beside a label, "one" is a number and no word for a row. */
     for (size_t i = 1; i < q->len && !v->table->is_report; i++) {
         const term_set open = q->phrases[i] & ~v->plan->used;
@@ -150,6 +158,26 @@ static void check_words(const struct verifier *v)
                      ((open << 1 | open >> 1) & v->plan->labels) != 0,
                  UNUSED_WORD);
     }
+}
+
+/* A link has only the values that the question names for the most part. */
+static bool has_further_value(const struct verifier *v, const struct table_link *l)
+{
+    const struct typed_column *c = &v->table->columns[l->column];
+    size_t named = 0;
+    size_t alike = 0;
+    for (size_t i = 0; i < l->members_len; i++) {
+        named += l->members[i].missing <= l->members[0].missing;
+    }
+    for (size_t i = 1; i < c->values_len && alike <= named; i++) {
+        term_set rest = l->terms;
+        while (rest != 0 &&
+               token_is_in(&v->question->tokens[terms_first(rest)], c->values[i].text)) {
+            rest &= rest - 1;
+        }
+        alike += rest == 0;
+    }
+    return alike > named;
 }
 
 /* "Rex" may also mean "Rex and Lee", and "price" each of "Old price" and "New price". */
@@ -181,20 +209,45 @@ static void check_link(struct verifier *v, const struct table_link *l)
     /* "Per team" asks for several numbers. */
     const bool is_each = before == ROLE_EACH && l->column == v->table->key && !v->plan->names_row;
     guess_if(v, adds && is_each && v->answer->query.group_by == TABLE_NONE, OTHER_OPERATION);
-    if (l->names_columns || l->members_len == 1 ||
-        (best->missing == 0 && l->column == v->table->key && v->plan->names_row)) {
-        return;
+    const bool is_looked_up = best->missing == 0 && l->column == v->table->key &&
+                              v->plan->names_row && v->answer->query.aggregate != AGGREGATE_COUNT;
+    guess_if(v, !l->names_columns && !is_looked_up && has_further_value(v, l),
+             "further values have the same words");
+}
+
+/* A cell that was merged over several columns stands in each of them. Two like cells, or short
+ * ones such as "yes", are common in a record. */
+static bool is_note(const struct table *t, size_t row)
+{
+    size_t repeats = 0;
+    for (size_t c = 1; c < t->columns_len; c++) {
+        const struct table_value *cell = table_cell(t, row, c);
+        repeats += cell->text.len > strlen("yes") && isnan(cell->number) &&
+                   slice_equal(cell->text, table_cell(t, row, c - 1)->text);
     }
-    struct table_query rival = v->answer->query;
-    for (size_t i = 0; i < rival.first.conditions_len; i++) {
-        struct table_condition *c = &rival.first.conditions[i];
-        if (c->column == l->column && c->test == TEST_IN) {
-            for (size_t k = 1; k < l->members_len && c->values_len < CONDITION_VALUES_MAX; k++) {
-                c->values[c->values_len++] = l->members[k].value;
-            }
-            try_rival(v, &rival, "further values have the same words");
+    return repeats > 1;
+}
+
+static bool counts_note(const struct verifier *v)
+{
+    const struct table_answer *a = v->answer;
+    for (size_t row = 0; row < v->table->rows_len; row++) {
+        if (is_note(v->table, row) && table_query_takes_row(v->table, &a->query, &a->result, row)) {
+            return true;
         }
     }
+    return false;
+}
+
+static bool has_lists(const struct typed_column *c)
+{
+    bool has = false;
+    for (size_t i = 1; i < c->values_len && c->kind == COLUMN_TEXT && !has; i++) {
+        const struct slice text = c->values[i].text;
+        has = memmem(text.data, text.len, ", ", 2) != NULL ||
+              memmem(text.data, text.len, "; ", 2) != NULL;
+    }
+    return has;
 }
 
 /* "How many customers" may count rows, filled cells or different values. It surely means the last
@@ -212,6 +265,9 @@ static void check_count(struct verifier *v)
              v->plan->names_row && !t->is_report &&
                  (v->subject == NULL || v->subject->column != t->key),
              OTHER_OPERATION);
+    guess_if(v, counts_note(v), "a row may be a note, and no record");
+    guess_if(v, q->counts_groups && has_lists(&t->columns[q->group_by]),
+             "a cell may list several values");
     if (q->counts_groups ? !says_one_of(v, LIST_DISTINCT) && !are_other_things &&
                                t->columns[q->group_by].kind != COLUMN_DATE
                          : q->group_by == TABLE_NONE && v->subject != NULL &&
@@ -222,13 +278,71 @@ static void check_count(struct verifier *v)
     }
 }
 
+/* A superlative such as "latest" or "most recent" names its measure. "First" and "last" do not. */
+static bool has_superlative(const struct verifier *v)
+{
+    const struct question_terms *q = v->question;
+    bool has = false;
+    for (size_t i = 0; i < q->len; i++) {
+        has |= role_ranks(q->roles[i]) &&
+               (terms_count(q->phrases[i]) > 1 || strstr(q->tokens[i].text, "est") != NULL);
+    }
+    return has;
+}
+
+/* "The first runner" may be the first in the list. So the rows that were ranked by their date must
+ * also stand at that end of the list. */
+static void check_end(struct verifier *v)
+{
+    const struct table_answer *a = v->answer;
+    const bool is_last = a->query.order == ORDER_LARGEST;
+    const char *clause = "the question may mean a place in the list";
+    struct table_query all = a->query;
+    struct table_result rows;
+    all.order = ORDER_AS_WRITTEN;
+    if (a->guess != NULL || v->failed != SHOAL_OK) {
+        return;
+    }
+    v->failed = table_query_run(v->table, &all, &rows);
+    size_t left = v->failed == SHOAL_OK ? a->result.first.items_len : 0;
+    for (size_t i = 0; i < v->table->rows_len && left > 0; i++) {
+        const size_t row = is_last ? v->table->rows_len - 1 - i : i;
+        if (table_query_takes_row(v->table, &all, &rows, row)) {
+            guess_if(v, !table_query_takes_row(v->table, &a->query, &a->result, row), clause);
+            left--;
+        }
+    }
+}
+
+/* Places are whole numbers, and the best of them is no larger than the list is long. */
+static bool may_be_places(const struct table *t, const struct typed_column *c)
+{
+    bool has_small = false;
+    for (size_t i = 1; i < c->values_len; i++) {
+        has_small |= c->values[i].number <= (double)t->rows_len;
+    }
+    return has_small && c->has_only_integers && c->unit.len == 0;
+}
+
 static void check_ranking(struct verifier *v)
 {
     const struct table_query *q = &v->answer->query;
     const struct selected *s = &v->answer->result.first;
     struct table_query rival = *q;
-    guess_if(v, (says(v, ROLE_LATEST) || says(v, ROLE_EARLIEST)) && s->count > q->limit,
-             "several rows have that date");
+    if (says(v, ROLE_LATEST) || says(v, ROLE_EARLIEST)) {
+        guess_if(v, s->count > q->limit, "several rows have that date");
+        if (!has_superlative(v)) {
+            check_end(v);
+        }
+    } else if (q->group_by == TABLE_NONE && s->items_len > 0) {
+        const struct selected_item *best = s->items;
+        guess_if(v, number_is_nil(table_cell(v->table, best->row, best->column)->text),
+                 "a dash may be no number");
+        guess_if(v,
+                 says(v, ROLE_MAX) && !has_superlative(v) && !says_one_of(v, LIST_BY_QUANTITY) &&
+                     may_be_places(v->table, &v->table->columns[best->column]),
+                 "the top may be the first place");
+    }
     if (q->aggregate == AGGREGATE_SUM && !v->plan->asks_total &&
         !says_one_of(v, LIST_BY_QUANTITY)) {
         rival.aggregate = AGGREGATE_AVERAGE;
@@ -261,8 +375,10 @@ enum shoal_err verification_check(const struct planner_input *in, const struct p
                                                        : a->result.first.groups;
         const bool asks_one = v.subject != NULL ? !is_plural(&v, terms_last(v.subject->own))
                                                 : a->doubts.of[DOUBT_GUESSED_OPERATION] > 0;
+        const bool lists_people = says_one_of(&v, LIST_WHO) && q->group_by == TABLE_NONE;
         guess_if(&v,
-                 asks_one && !says_one_of(&v, LIST_WHO) && found > 1 && found > plan->rows_named,
+                 (asks_one && !lists_people && found > 1 && found > plan->rows_named) ||
+                     (a->result.first.columns > 1 && !says(&v, ROLE_AND) && !says(&v, ROLE_WHEN)),
                  "the question may ask for only one of these");
     }
     return v.failed;

@@ -18,6 +18,7 @@ static const char after_empty_it[] = "is|was|be|take|takes|took|cost|costs|make|
                                      "help|helps|hurt|hurts|pay|pays|suffice|matter";
 /* Each of these asks for one circumstance of the same event. */
 static const char circumstances[] = "who|when|where|wer|wann|wo|quand|ou|cuando|donde";
+static const char conjunctions[] = "and|und|et|y";
 /* After one of these the subject is followed by its verb. */
 static const char before_subject[] = "do|does|did|can|will|should|would";
 
@@ -28,6 +29,10 @@ struct talk_so_far {
     struct slice subject;       /* a part of that question, or of an earlier one */
     struct slice person;        /* whom the last answer has named, if it was asked who */
     bool is_ellipsis, is_loose; /* of the last turn, as in struct follow_up */
+    bool is_continued;          /* by the last turn */
+    /* The questions since the last one that has continued nothing. */
+    struct slice thread[MESSAGES_MAX + 1];
+    size_t thread_len;
 };
 
 /* Returns where the run of telling words ends that begins at `at`. An "of" may join two. */
@@ -132,7 +137,7 @@ static bool asks_circumstance(const struct talk_so_far *c, const struct phrase_w
 {
     struct phrase_words last;
     const bool is_bare = words->len == 1 ||
-                         (words->len == 2 && phrase__has_at("and|und|et|y", words, 0));
+                         (words->len == 2 && phrase__has_at(conjunctions, words, 0));
     if (!is_bare || !phrase__has_at(circumstances, words, words->len - 1) ||
         !phrase__split(c->question, &last) || !phrase__has_at(circumstances, &last, 0)) {
         return false;
@@ -163,6 +168,16 @@ static enum shoal_err take_ellipsis(struct talk_so_far *c, const struct ellipsis
     return SHOAL_OK;
 }
 
+/* A question of its own has a word for its subject, and another for what it asks of that. */
+static bool builds_on_last(const struct phrase_words *words)
+{
+    size_t telling = 0;
+    for (size_t i = 0; i < words->len; i++) {
+        telling += telling_is(words, i);
+    }
+    return phrase__has_at(conjunctions, words, 0) || (telling == 1 && words->len > 1);
+}
+
 /* Makes a turn whole, and moves the conversation on. */
 static enum shoal_err take_turn(struct talk_so_far *c, struct slice turn, struct slice *out)
 {
@@ -172,7 +187,7 @@ static enum shoal_err take_turn(struct talk_so_far *c, struct slice turn, struct
     struct ellipsis ellipsis;
     enum shoal_err rc = SHOAL_OK;
     *out = turn;
-    c->is_ellipsis = c->is_loose = false;
+    c->is_ellipsis = c->is_loose = c->is_continued = false;
     const struct slice asking = answer_kind_last_question(turn);
     if (turn.len > TURN_BYTES_MAX || !phrase__split(asking, &words)) {
         *c = (struct talk_so_far){ .arena = c->arena, .likeness = c->likeness };
@@ -191,6 +206,7 @@ static enum shoal_err take_turn(struct talk_so_far *c, struct slice turn, struct
                              out);
     } else if (!telling_is_any(&words, 0) && !is_circumstance) {
         /* Small talk asks nothing, and does not change the subject either. */
+        c->is_continued = true;
         return parts_asks(turn) ? phrase__replace(turn, slice_make(turn.data, 0), "", c->question,
                                                   " ", c->arena, out)
                                 : SHOAL_OK;
@@ -202,7 +218,9 @@ static enum shoal_err take_turn(struct talk_so_far *c, struct slice turn, struct
     } else {
         subject = own.len > 0 ? own : c->subject;
     }
-    c->question = *out;
+    c->is_continued = !slice_equal(*out, turn) || builds_on_last(&words);
+    c->thread_len = c->is_continued ? c->thread_len : 0;
+    c->thread[c->thread_len++] = c->question = *out;
     c->subject = subject;
     return rc;
 }
@@ -259,7 +277,12 @@ enum shoal_err conversation_resolve(const struct chat_message *history, size_t l
                                                                    : out->answer;
         out->answer.len = utf8_cut(out->answer, TURN_BYTES_MAX);
     }
+    struct slice *thread = arena_alloc(arena, sizeof(c.thread));
+    TRY_ALLOC(thread);
+    out->earlier.list = memcpy(thread, c.thread, sizeof(c.thread));
+    out->earlier.len = out->topic.len > 0 ? c.thread_len : 0;
     const enum shoal_err rc = take_turn(&c, question, &out->question);
+    out->earlier.is_continued = c.is_continued;
     out->is_ellipsis = c.is_ellipsis;
     out->is_loose = c.is_loose;
     return rc;

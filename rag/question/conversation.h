@@ -12,10 +12,14 @@
  * Any other question stays as it is, since it may have changed the subject. The turn before it is
  * its topic. Pronouns are known in English.
  *
+ * A turn continues the one before it if it is completed from that, begins with "and", or has a
+ * single telling word, as "How much of that is paid?" has.
+ *
  * Threads: any. */
 #ifndef SHOAL_RAG_QUESTION_CONVERSATION_H
 #define SHOAL_RAG_QUESTION_CONVERSATION_H
 
+#include "rag/question/earlier.h"
 #include "rag/question/ellipsis.h"
 #include "slm/chat_types.h"
 
@@ -23,6 +27,7 @@ struct follow_up {
     struct slice question; /* It can be understood without the conversation. */
     struct slice topic;    /* the question before it, made whole in the same way; may be empty */
     struct slice answer;   /* the beginning of the answer to that one; may be empty */
+    struct earlier_questions earlier; /* The last of them is the topic. */
     bool is_ellipsis;
     bool is_loose; /* The question has its subject in brackets, which is a guess. */
 };

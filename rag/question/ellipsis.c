@@ -49,6 +49,13 @@ static struct phrase_range without_opening(const struct phrase_words *turn)
     return rest;
 }
 
+bool ellipsis_is_preposition(struct slice word)
+{
+    struct phrase_word folded = { .text = word };
+    (void)slice_put(folded.folded, sizeof(folded.folded), 0, word);
+    return phrase__has(prepositions, &folded);
+}
+
 bool ellipsis_find(const struct phrase_words *turn, bool asks, struct ellipsis *out)
 {
     struct phrase_range r = without_opening(turn);

@@ -10,7 +10,7 @@
  * The words that are replaced are those most like the new ones: in meaning, in their form, and in
  * the word before them. If none are like them enough, they are added.
  *
- * Private to the directory. Threads: any. */
+ * Threads: any. */
 #ifndef SHOAL_RAG_QUESTION_ELLIPSIS_H
 #define SHOAL_RAG_QUESTION_ELLIPSIS_H
 
@@ -35,6 +35,8 @@ struct ellipsis_reading {
     bool is_loose;         /* The text has the subject in brackets. */
 };
 
+/* Tells whether a folded word is a preposition that leads to a circumstance. */
+bool ellipsis_is_preposition(struct slice word);
 /* Returns false if the turn is no ellipsis. *out points into its words. */
 bool ellipsis_find(const struct phrase_words *turn, bool asks, struct ellipsis *out);
 /* The question and the subject are those before it. Errors as those of `likeness`, and

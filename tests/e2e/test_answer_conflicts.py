@@ -72,3 +72,64 @@ def test_editions_that_agree_have_no_note(ask_of):
 def test_documents_may_disagree_in_one_word(ask_of, text, question, words):
     answer = ask_of({"a.md": text.format(words[0]), "b.md": text.format(words[1])}, question)
     assert answer["verdict"] == "conflicting" and all(word in answer["answer"] for word in words)
+
+
+RULES = {
+    "rules-2021.md": "# Club rules 2021\n\n## Fees\n\nThe yearly fee is 40 euros.\n",
+    "rules-2026.md": "# Club rules 2026\n\n## Fees\n\nMembership costs 55 euros for twelve months.",
+}
+
+
+def test_a_later_edition_of_the_section_conflicts_in_any_words(ask_of):
+    answer = ask_of(RULES, "What is the yearly fee?")
+    assert answer["verdict"] == "conflicting"
+    assert "40 euros" in answer["answer"] and "55 euros" in answer["answer"]
+    answer = ask_of(RULES, "What was the yearly fee in 2021?")
+    assert (answer["verdict"], answer["answer"]) == ("verified", "The yearly fee is 40 euros.")
+
+
+def test_an_earlier_edition_does_not(ask_of):
+    files = {name.replace("2026", "2019"): t.replace("2026", "2019") for name, t in RULES.items()}
+    assert ask_of(files, "What is the yearly fee?")["verdict"] == "verified"
+
+
+def test_the_figure_of_another_year_is_not_verified(ask_of):
+    files = {"report.md": "# Annual report\n\nIn 2023 the club had 412 members.\n"}
+    assert ask_of(files, "How many members did the club have in 2023?")["verdict"] == "verified"
+    answer = ask_of(files, "How many members did the club have in 2025?")
+    assert answer["verdict"] == "unverified" and 'does not say "2025"' in answer["answer"]
+
+
+KETTLE = """# Kettle
+
+## Descaling
+
+### Fill
+
+To descale the kettle, fill it with vinegar and water.
+
+### Rinse
+
+Pour it out after an hour, and rinse twice."""
+TYRE = """To change a tyre, first loosen the wheel nuts by half a turn. Use the long wrench from the
+boot for this, and stand on the side away from the road.
+
+Put the jack under the marked point of the sill and raise the car until the wheel is clear of the
+ground. Never lie under the car while it is on the jack, since it may slip on soft ground.
+
+Take off the nuts and the wheel, and put on the spare. Keep the nuts in the hub cap so that none of
+them rolls away into the grass beside the road.
+
+Lower the car and tighten the nuts crosswise. Have their torque checked at a garage within fifty
+kilometres, and drive no faster than eighty until then."""
+
+
+@pytest.mark.parametrize(
+    "text, task",
+    [(KETTLE, "descale the kettle"), (TYRE, "change a tyre")],
+    ids=["headings", "paragraphs"],
+)
+def test_some_of_the_steps_are_not_verified(ask_of, text, task):
+    answer = ask_of({"guide.md": text}, f"How do I {task}?")
+    assert f"To {task}" in answer["answer"] and "further steps may follow" in answer["answer"]
+    assert answer["verdict"] == "unverified"

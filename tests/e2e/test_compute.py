@@ -7,6 +7,7 @@ import subprocess
 import pytest
 from provider import Provider
 from shoald import BIN, Shoald, until
+from test_capable import CHAT, says
 
 SHOPS = ["Birch Cafe", "Harbour Inn", "Mill Bakery", "Corner Deli", "Station Kiosk"]
 # So many rows are stored in two parts.
@@ -211,3 +212,32 @@ def test_the_latest_minutes_are_searched_alone(ask):
 def test_the_date_of_the_latest_minutes_is_that_of_their_name(ask):
     assert ask("When was the last board meeting?")["answer"] == "2025-03-06 (minutes/2025-03-06.md)"
     assert ask("When did the last meeting approve a van?")["step"] != "files"
+
+
+def test_a_follow_up_sums_the_rows_of_its_question(running):
+    turns = ["What is the total amount for Birch Cafe?", "Much.", "How much of that is paid?"]
+    messages = [{"role": r, "content": t} for r, t in zip(("user", "assistant", "user"), turns)]
+    body = {"messages": messages, "effort": "quick"}
+    answer = running[0].ok("POST", "/v1/collections/c/ask", body, timeout=120)
+    paid = sum(amount for _, shop, amount, status in SALES if (shop, status) == (SHOPS[0], "paid"))
+    assert f": {paid:,} " in answer["answer"] and "Birch Cafe" in answer["answer"]
+    assert answer["verdict"] == "verified"
+
+
+def test_a_chat_in_json_abstains_as_ask_does(running, ask):
+    server, provider = running
+
+    def chat(question):
+        body = {"model": "c", "messages": [{"role": "user", "content": question}],
+                "response_format": {"type": "json_object"}}
+        status, reply = server.call("POST", "/v1/chat/completions", body, timeout=120)
+        assert status == 200, reply
+        return reply["choices"][0]["message"]
+
+    absent, before = "Who chairs the finance committee?", len(provider.sent(CHAT))
+    refusal = ask(absent, answer_text="bare")["answer"]
+    assert chat(absent) == {"role": "assistant", "content": None, "refusal": refusal}
+    assert len(provider.sent(CHAT)) == before
+    provider.plan(CHAT, says("The board approved a new boiler."), says('{"boilers": 1}'))
+    message = chat("What did the board approve?")
+    assert (message["content"], message["refusal"]) == ('{"boilers": 1}', None)

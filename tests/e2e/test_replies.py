@@ -197,7 +197,10 @@ def test_a_collection_answers_in_a_format_or_by_a_forced_tool(rig: Rig) -> None:
     assert all(part in rig.prompts for part in (OPENS, QUESTION, "json_object"))
     assert "canary" not in rig.prompts and "filter" not in rig.prompts
     nothing = {"must": [{"key": "metadata.owner", "match": {"value": "eve"}}]}
-    assert rig.chat("/api/chat", QUESTION, written, filter=nothing, format="json")[0] == written
+    assert rig.chat("/api/chat", QUESTION, written, filter=OF_ADA, format="json")[0] == written
+    _, reply = rig.chat(route, QUESTION, filter=nothing, **form)
+    assert reply["choices"][0]["message"]["refusal"] == "The documents do not say."
+    assert not rig.model.sent(CHAT)
     status, reply = rig.call(route, {**request_for(route, QUESTION), **form}, "At six.")
     assert status >= 500 and "no JSON" in str(reply)
     tools = [{"type": "function", "function": {"name": "result"}}]

@@ -23,6 +23,7 @@ CHAT = "chat/completions"
 LADDER = "The ladder is kept behind the green shed."
 RAKE = "The rake is kept under the old stairs."
 ASK = "Where is the ladder kept?"
+ABSENT = "Who chairs the finance committee?"
 WHICH = "Which documents are there?"
 RESULTS = ["file_search_call.results"]
 TIDE = {"type": "function", "name": "tide", "parameters": {"type": "object"}, "strict": False}
@@ -335,6 +336,26 @@ def test_a_small_model_gets_the_best_passages_or_the_functions(ai, server, provi
     answered, unanswered = provider.sent(CHAT)[-2:]
     assert "tools" not in answered and str(answered).count(LADDER) == 2
     assert len(unanswered["tools"]) == 1 and unanswered["messages"][0]["content"] == "Next flood?"
+
+
+@pytest.mark.parametrize("way", ["passages", "sentence"])
+def test_file_search_abstains_as_ask_does(ai, server, provider, shed, way):
+    tiny = "tiny-chat"
+    operate(server, "PUT", f"/v1/model-checks/{tiny}@mock", {"way": way})
+    tools, before = [search_tool(shed)], len(provider.sent(CHAT))
+    response = respond(ai, ABSENT, model=tiny, tools=tools)
+    assert response.output_text.startswith("I am not sure")
+    assert response.output[-1].content[0].annotations == []
+    form = {"format": {"type": "json_object"}}
+    *events, end = ai.responses.create(
+        input=ABSENT, model=tiny, tools=tools, text=form, stream=True
+    )
+    [part] = end.response.output[-1].content
+    assert (part.type, part.refusal) == ("refusal", response.output_text)
+    assert [e.delta for e in events if e.type == "response.refusal.delta"] == [part.refusal]
+    assert len(provider.sent(CHAT)) == before
+    assert respond(ai, ABSENT, model=tiny, tools=[TIDE, *tools]).output_text == part.refusal
+    assert "green shed" in respond(ai, model=tiny, tools=tools).output_text
 
 
 def test_a_local_collection_reaches_no_provider_through_a_conversation(ai, server, provider):

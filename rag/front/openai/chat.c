@@ -117,14 +117,22 @@ static const struct json_type call_type = { JSON_OBJECT_TYPE(struct tool_call, c
 static bool has_content(const void *value)
 {
     const struct chat_choice *choice = value;
-    return choice->text.len > 0 || choice->calls_len == 0;
+    return !choice->is_refusal && (choice->text.len > 0 || choice->calls_len == 0);
+}
+
+static bool is_refusal(const void *choice)
+{
+    return ((const struct chat_choice *)choice)->is_refusal;
 }
 
 static const struct json_key message_keys[] = {
     { JSON_FIELD_BY("role", const_assistant) },
     { JSON_FIELD("content", struct chat_choice, text), .if_empty = JSON_AS_NULL,
-      .is_there = has_content, .description = "The text; null if there are only calls." },
-    { JSON_FIELD_BY("refusal", const_null) },
+      .is_there = has_content,
+      .description = "The text; null for a refusal, or if there are only calls." },
+    { JSON_FIELD("refusal", struct chat_choice, text), .if_empty = JSON_AS_NULL,
+      .is_there = is_refusal,
+      .description = "Says that a collection has no answer, where JSON or a call was demanded." },
     { JSON_FIELD_LIST("tool_calls", struct chat_choice, calls, calls_len, call_type),
       .if_empty = JSON_LEFT_OUT, .description = "The calls that the model makes." },
 };
@@ -174,6 +182,7 @@ struct chat_delta {
     uint32_t index;
     const char *role;  /* only in the first one of a choice */
     struct slice text; /* has no data unless it is a piece of text or the first one */
+    struct slice refusal;
     const struct tool_call_delta *call;
     size_t calls_len;
     struct chat_choice tokens; /* has only the logprobs of this delta */
@@ -221,6 +230,8 @@ static const struct json_key delta_keys[] = {
       .description = "`assistant`, in an answer's first event." },
     { JSON_FIELD("content", struct chat_delta, text), .if_empty = JSON_LEFT_OUT,
       .is_there = has_text, .description = "The next fragment of the text." },
+    { JSON_FIELD_OPT("refusal", struct chat_delta, refusal),
+      .description = "Says that a collection has no answer, where JSON or a call was demanded." },
     { JSON_FIELD_LIST("tool_calls", struct chat_delta, call, calls_len, call_delta_type),
       .if_empty = JSON_LEFT_OUT, .description = "The next fragment of a call." },
 };
@@ -275,6 +286,10 @@ static enum shoal_err send_chunk(struct call *call, const struct chat_event *eve
                    .tokens = { .logprobs = event->logprobs, .logprobs_len = event->logprobs_len },
                    .finish = begins ? CHAT_UNFINISHED : event->choice->finish },
     };
+    if (event->choice->is_refusal) {
+        chunk.delta.refusal = event->text;
+        chunk.delta.text = (struct slice){ NULL, 0 };
+    }
     return openai_chunk_of(event, *include_usage, &chunk.base) ? call_emit(call, &chunk) : SHOAL_OK;
 }
 

@@ -3,8 +3,10 @@
 #include "base/utf8.h"
 #include "rag/answer/verify.h"
 #include "rag/front/openai/store_files.h"
+#include "rag/front/openai/subcall.h"
 #include "rag/parts.h"
 #include "rag/service/inference/chat_target.h"
+#include "rag/service/inference/questions.h"
 #include "server/service/request.h"
 #include "text/sentence.h"
 
@@ -138,6 +140,58 @@ static enum shoal_err search_first(struct file_search *s, struct chat_message *a
     return search(s, texts, asked->content, &asked->content);
 }
 
+struct store_question {
+    struct ask_request request;
+    struct answer *answer;
+};
+
+static enum shoal_err ask_store(struct call *sub, void *arg)
+{
+    struct store_question *q = arg;
+    return service_ask(sub, &q->request, NULL, NULL, q->answer);
+}
+
+/* Makes the chat abstain unless a store answers its last message. Earlier answers may have the text
+ * of another store, which must not reach this one's embedder, so only the questions are given. */
+static enum shoal_err abstain_without_answer(struct file_search *s, const char *model)
+{
+    /* Another store's view of the models may have a provider that this conversation must avoid. */
+    const struct response_sources *sources = s->request->sources;
+    const bool may_write = !s->is_small && !sources->is_mixed;
+    const struct chat_request *given = &s->request->chat;
+    struct chat_message *asked = arena_array(s->call->arena, given->messages_len, sizeof(*asked));
+    struct store_question q = { .answer = arena_alloc(s->call->arena, sizeof(*q.answer)) };
+    size_t len = 0;
+    TRY_ALLOC(asked);
+    TRY_ALLOC(q.answer);
+    for (size_t i = 0; i < given->messages_len; i++) {
+        if (slice_is(given->messages[i].role, "user")) {
+            asked[len++] = given->messages[i];
+        }
+    }
+    q.request = (struct ask_request){ .question = s->query.texts.list[0],
+                                      .history = asked,
+                                      .history_len = len - 1,
+                                      .model = may_write ? slice_from_str(model) : SLICE_LIT(""),
+                                      .effort = may_write ? ASK_EFFORT_AUTO : ASK_EFFORT_QUICK,
+                                      .text = ASK_TEXT_BARE,
+                                      .limit = PASSAGES_DEFAULT,
+                                      .filter = s->query.filter };
+    /* A small model that is offered functions has got no passages, though some may be there. */
+    const bool is_withheld = s->is_small && s->chat->tools.len > 0;
+    s->chat->abstention = slice_from_str(is_withheld ? ASK_UNSURE_TEXT : ASK_ABSTAIN_TEXT);
+    for (size_t i = 0; i < s->query.stores.len && s->passages_len > 0; i++) {
+        TRY(subcall_run(s->call, "ask", s->query.stores.list[i], ask_store, &q));
+        chat_usage_add(&s->usage, &q.answer->generation);
+        if (!q.answer->abstained) {
+            s->chat->abstention = SLICE_LIT("");
+            break;
+        }
+        s->chat->abstention = SLICE_LIT(ASK_UNSURE_TEXT);
+    }
+    return SHOAL_OK;
+}
+
 /* --- rounds ----------------------------------------------------------------------------------- */
 
 static enum shoal_err offer_function(struct file_search *s)
@@ -226,6 +280,11 @@ enum shoal_err file_search_begin(struct file_search *s)
                                    "file_search: needs a user's message that is only text");
     }
     TRY(search_first(s, asked));
+    /* After a function's result, the answer may lie in that. */
+    if (served_model_way(target.model) != MODEL_WAY_TOOLS &&
+        asked == &s->messages[chat->messages_len - 1]) {
+        TRY(abstain_without_answer(s, target.name));
+    }
     if (!may_query || served_model_way(target.model) != MODEL_WAY_TOOLS) {
         s->calls_left = 0;
     }
@@ -315,11 +374,12 @@ enum shoal_err file_search_cite(struct file_search *s, struct slice text,
     struct sentence_iter it = sentence_iter(text);
     struct sentence sentence;
     uint64_t characters = 0;
+    const bool can_cite = s->passages_len > 0 && s->chat->abstention.len == 0;
     *out = arena_array(call->arena, CITED_SENTENCES_MAX, sizeof(**out));
     if (*out == NULL || r.memory == NULL) {
         return SHOAL_ENOMEM;
     }
-    for (size_t n = 0, at = 0; s->passages_len > 0 && sentence_next(&it, &sentence); n++) {
+    for (size_t n = 0, at = 0; can_cite && sentence_next(&it, &sentence); n++) {
         struct verification found;
         struct errbuf why = { 0 };
         r.sentence = slice_make(text.data + sentence.begin, sentence.end - sentence.begin);

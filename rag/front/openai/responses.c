@@ -13,8 +13,10 @@
 
 enum response_status { RESPONSE_RUNS, RESPONSE_COMPLETED, RESPONSE_INCOMPLETE, RESPONSE_FAILED };
 enum response_item_kind { ITEM_MESSAGE, ITEM_CALL, ITEM_SEARCH };
+enum response_part_kind { PART_TEXT, PART_REFUSAL };
 
 struct response_text {
+    enum response_part_kind kind;
     struct slice text;
     const struct token_logprobs *logprobs;
     size_t logprobs_len;
@@ -55,6 +57,8 @@ enum response_event_kind {
     EVENT_PART_ADDED,
     EVENT_TEXT_DELTA,
     EVENT_TEXT_DONE,
+    EVENT_REFUSAL_DELTA,
+    EVENT_REFUSAL_DONE,
     EVENT_PART_DONE,
     EVENT_ARGUMENTS_DELTA,
     EVENT_ARGUMENTS_DONE,
@@ -82,7 +86,6 @@ struct response_event {
 
 CONSTANT_TYPE(const_zero, "0");
 CONSTANT_TYPE(const_assistant, "\"assistant\"");
-CONSTANT_TYPE(const_output_text, "\"output_text\"");
 CONSTANT_TYPE(const_response, "\"response\"");
 CONSTANT_TYPE(const_disabled, "\"disabled\"");
 CONSTANT_TYPE(const_server_error, "\"server_error\"");
@@ -94,8 +97,7 @@ static const struct json_type status_type = {
     .description = "`incomplete`: it reached the token limit, the budget or the context length."
 };
 
-static const struct json_key part_keys[] = {
-    { JSON_FIELD_BY("type", const_output_text) },
+static const struct json_key text_keys[] = {
     { JSON_FIELD("text", struct response_text, text), .description = "The text." },
     { JSON_FIELD_LIST("annotations", struct response_text, citations, citations_len,
                       file_citation_type),
@@ -104,7 +106,23 @@ static const struct json_key part_keys[] = {
                       openai_logprobs_type),
       .description = "The probabilities of its tokens, if they were asked for." },
 };
-static const struct json_type part_type = { JSON_OBJECT_TYPE(struct response_text, part_keys) };
+static const struct json_type text_type = { JSON_OBJECT_TYPE(struct response_text, text_keys) };
+
+static const struct json_key refusal_keys[] = {
+    { JSON_FIELD("refusal", struct response_text, text), .description = "Its text." },
+};
+static const struct json_type refusal_type = { JSON_OBJECT_TYPE(struct response_text,
+                                                                refusal_keys) };
+
+static const struct json_key part_variants[] = {
+    [PART_TEXT] = { JSON_FIELD_BY("output_text", text_type), .description = "A text." },
+    [PART_REFUSAL] = { JSON_FIELD_BY("refusal", refusal_type),
+                       .description = "The documents have no answer, and JSON or a call was "
+                                      "demanded." },
+};
+static const struct json_type part_type = {
+    .name = "ResponsePart", JSON_VARIANT_TYPE(struct response_text, part_variants)
+};
 
 static const struct json_key message_keys[] = {
     { JSON_FIELD("id", struct response_item, id), .description = "An id that begins with `msg_`." },
@@ -294,6 +312,8 @@ EVENT_TYPE(of_text_delta, OF_PART, MEMBER("delta", delta.text, "The next fragmen
            LOGPROBS(delta.logprobs, delta.logprobs_len));
 EVENT_TYPE(of_text, OF_PART, MEMBER("text", item.part.text, "The whole text."),
            LOGPROBS(item.part.logprobs, item.part.logprobs_len));
+EVENT_TYPE(of_refusal_delta, OF_PART, MEMBER("delta", delta.text, "The refusal's text."));
+EVENT_TYPE(of_refusal, OF_PART, MEMBER("refusal", item.part.text, "The refusal's text."));
 EVENT_TYPE(of_arguments_delta, OF_ITEM,
            MEMBER("delta", delta.text, "The next fragment of the arguments."));
 EVENT_TYPE(of_arguments, OF_ITEM,
@@ -318,6 +338,10 @@ static const struct json_key event_variants[] = {
                            .description = "The text continues." },
     [EVENT_TEXT_DONE] = { JSON_FIELD_BY("response.output_text.done", of_text),
                           .description = "The text is complete." },
+    [EVENT_REFUSAL_DELTA] = { JSON_FIELD_BY("response.refusal.delta", of_refusal_delta),
+                              .description = "A refusal stands in the place of the text." },
+    [EVENT_REFUSAL_DONE] = { JSON_FIELD_BY("response.refusal.done", of_refusal),
+                             .description = "The refusal is complete." },
     [EVENT_PART_DONE] = { JSON_FIELD_BY("response.content_part.done", of_part),
                           .description = "The part with the text is complete." },
     [EVENT_ARGUMENTS_DELTA] = { JSON_FIELD_BY("response.function_call_arguments.delta",
@@ -412,6 +436,7 @@ static void close_message(struct response_run *run, const struct chat_event *eve
     const size_t end = choice->logprobs_len - (event->kind == CHAT_CALL ? event->logprobs_len : 0);
     const struct slice logprobs = keep(run, choice->logprobs, run->logprobs_len * size, end * size);
     run->open->part = (struct response_text){
+        .kind = run->open->part.kind,
         .text = keep(run, choice->text.data, run->text_len, choice->text.len),
         .logprobs = (const struct token_logprobs *)(const void *)logprobs.data,
         .logprobs_len = logprobs.len / size,
@@ -428,7 +453,7 @@ static void close_message(struct response_run *run, const struct chat_event *eve
     for (size_t i = 0; i < part->citations_len; i++) {
         send_event(run, EVENT_CITATION, (struct response_text){ .citations = &part->citations[i] });
     }
-    announce(run, EVENT_TEXT_DONE);
+    announce(run, choice->is_refusal ? EVENT_REFUSAL_DONE : EVENT_TEXT_DONE);
     announce(run, EVENT_PART_DONE);
 }
 
@@ -468,6 +493,7 @@ static void open_item(struct response_run *run, const struct chat_event *event)
         announce(run, EVENT_ITEM_ADDED);
         return;
     }
+    run->open->part.kind = event->choice->is_refusal ? PART_REFUSAL : PART_TEXT;
     run->logprobs_len = event->choice->logprobs_len - event->logprobs_len;
     announce(run, EVENT_ITEM_ADDED);
     announce(run, EVENT_PART_ADDED);
@@ -533,7 +559,7 @@ static enum shoal_err on_event(struct call *call, const struct chat_event *event
         if (run->open == NULL || run->open->kind != ITEM_MESSAGE) {
             open_item(run, event);
         }
-        send_event(run, EVENT_TEXT_DELTA,
+        send_event(run, event->choice->is_refusal ? EVENT_REFUSAL_DELTA : EVENT_TEXT_DELTA,
                    (struct response_text){ .text = event->text,
                                            .logprobs = event->logprobs,
                                            .logprobs_len = event->logprobs_len });
@@ -559,6 +585,9 @@ static enum shoal_err run_chats(struct response_run *run)
 {
     struct response *response = run->response;
     const struct chat_completion *c = &response->completion;
+    if (run->search != NULL) {
+        response->usage = run->search->usage;
+    }
     for (bool goes_on = true; goes_on;) {
         enum shoal_err rc = chat_complete(run->call, &run->chat, on_event, run,
                                           &response->completion);

@@ -53,6 +53,11 @@ static void release_run(struct chat_run *run)
 }
 SCOPE_VALUE(struct chat_run, release_run);
 
+static bool demands_form(const struct chat_request *r)
+{
+    return r->format != OUTPUT_TEXT || r->tools.choice > TOOL_CHOICE_NONE;
+}
+
 /* --- collecting an answer --------------------------------------------------------------------- */
 
 /* Like the other functions of this part, it returns false if the answer is to stop. */
@@ -99,6 +104,12 @@ static bool add_text(void *arg, struct slice text)
     }
     run->choice->text = buf_slice(&run->text);
     return tell(run, (struct chat_event){ .kind = CHAT_TEXT, .text = text });
+}
+
+static bool add_written(void *arg, struct slice text)
+{
+    struct chat_run *run = arg;
+    return add_text(run, run->request->abstention.len > 0 ? SLICE_LIT("") : text);
 }
 
 static bool add_extra(void *arg, enum generate_extra kind, struct slice text)
@@ -179,15 +190,29 @@ static bool end_choice(struct chat_run *run, enum chat_finish finish)
     return tell(run, (struct chat_event){ .kind = CHAT_CHOICE_ENDS });
 }
 
+static void end_by_abstaining(struct chat_run *run)
+{
+    const struct chat_request *r = run->request;
+    run->choice->is_refusal = demands_form(r);
+    run->choice->logprobs_len = 0;
+    (void)add_text(run, r->abstention);
+    (void)end_choice(run, CHAT_STOPPED);
+}
+
+void chat_usage_add(struct chat_usage *usage, const struct generate_stats *stats)
+{
+    usage->prompt_tokens += stats->prompt_tokens;
+    usage->cached_tokens += stats->cached_tokens;
+    usage->completion_tokens += stats->generated_tokens;
+    usage->total_tokens += stats->prompt_tokens + stats->generated_tokens;
+}
+
 static void count(struct chat_run *run, const struct generate_stats *stats)
 {
     struct chat_completion *out = run->out;
     const uint64_t first_ns = stats->first_token_ns < stats->total_ns ? stats->first_token_ns
                                                                       : stats->total_ns;
-    out->usage.prompt_tokens += stats->prompt_tokens;
-    out->usage.cached_tokens += stats->cached_tokens;
-    out->usage.completion_tokens += stats->generated_tokens;
-    out->usage.total_tokens += stats->prompt_tokens + stats->generated_tokens;
+    chat_usage_add(&out->usage, stats);
     out->usage.cost = run->call->ctx.used->money;
     out->prompt_ns += first_ns;
     out->generation_ns += stats->total_ns - first_ns;
@@ -280,7 +305,7 @@ static enum shoal_err write_answers(struct chat_run *run, struct alias_plan *pla
 {
     struct call *call = run->call;
     const struct chat_request *r = run->request;
-    const struct generate_listener listener = { .piece = add_text,
+    const struct generate_listener listener = { .piece = add_written,
                                                 .call = add_call,
                                                 .logprobs = add_logprobs,
                                                 .extra = add_extra,
@@ -307,7 +332,11 @@ static enum shoal_err write_answers(struct chat_run *run, struct alias_plan *pla
             run->terms.effort.len > 0) {
             run->out->ignored = (struct slice){ NULL, 0 };
         }
-        (void)end_choice(run, finish_of(stats));
+        if (r->abstention.len > 0 && run->choice->calls_len == 0) {
+            end_by_abstaining(run);
+        } else {
+            (void)end_choice(run, finish_of(stats));
+        }
         run->terms.body = SLICE_LIT(""); /* A provider that takes over writes one answer too. */
         run->terms.answers = 1;
     }
@@ -327,6 +356,11 @@ static enum shoal_err answer_by_model(struct chat_run *run, const char **model)
     uint32_t granted = 0;
     struct alias_plan plan;
     TRY_ALLOC(stats);
+    if (r->abstention.len > 0 && r->tools.len == 0) {
+        begin_choice(run);
+        end_by_abstaining(run);
+        return SHOAL_OK;
+    }
     TRY(alias_plan_make(run->models, MODEL_GENERATOR, slice_from_str(*model), &plan, &call->why));
     if (run->terms.worker_refusal != NULL && plan.len == 1 &&
         !model_router_provider_may_have(run->models, MODEL_GENERATOR,
@@ -459,8 +493,25 @@ static void ignore_collection_keys(const struct chat_request *r, struct slice *i
     }
 }
 
+/* A form leaves a model no way to say that it does not know. So the question is first asked for
+ * prose, without the system's messages, which describe the form. */
+static enum shoal_err find_abstention(struct chat_run *run, struct ask_request question,
+                                      struct slice *out)
+{
+    struct answer *a = arena_alloc(run->call->arena, sizeof(*a));
+    TRY_ALLOC(a);
+    question.messages_len = 0;
+    question.max_tokens = 0;
+    question.text = ASK_TEXT_BARE;
+    TRY(service_ask(run->call, &question, NULL, NULL, a));
+    count(run, &a->generation);
+    *out = a->abstained ? a->text : SLICE_LIT("");
+    return SHOAL_OK;
+}
+
 /* JSON and calls of tools are for a program, and have no sentences to check. So the collection's
- * language model gets the request itself, with passages before the question. */
+ * language model gets the request itself, with passages before the question. A capable model is
+ * trusted to notice that they lack the answer, and a tool's result may have it instead. */
 static enum shoal_err answer_in_form(struct chat_run *run, const struct ask_request *question,
                                      struct chat_message *messages)
 {
@@ -484,17 +535,25 @@ static enum shoal_err answer_in_form(struct chat_run *run, const struct ask_requ
     *r = *run->request;
     r->messages = messages;
     r->is_verbatim = false;
+    const bool rests_on_documents = question->history_len + 1 == r->messages_len;
+    if (rests_on_documents && read->len == 0) {
+        r->abstention = SLICE_LIT(ASK_ABSTAIN_TEXT);
+    } else if (rests_on_documents && served_model_way(&model) != MODEL_WAY_TOOLS) {
+        TRY(find_abstention(run, *question, &r->abstention));
+    }
+    r->tools.len = r->abstention.len > 0 ? 0 : r->tools.len;
     run->request = r;
     out->provenance = provenance;
     out->citations = read->list;
     out->citations_len = read->len;
     out->notes = &unchecked;
-    out->notes_len = 1;
+    out->notes_len = r->abstention.len == 0;
     out->cause = call->warning;
     out->generator = "";
     TRY(answer_by_model(run, &out->generator));
     const bool is_broken = run->rc == SHOAL_OK && r->format != OUTPUT_TEXT &&
-                           out->choices->finish == CHAT_STOPPED && out->choices->calls_len == 0 &&
+                           !out->choices->is_refusal && out->choices->finish == CHAT_STOPPED &&
+                           out->choices->calls_len == 0 &&
                            json_parse(out->choices->text, &doc, NULL) == SHOAL_EPARSE;
     return is_broken ? err_set(&call->why, SHOAL_EPROTO, "the language model has written no JSON")
                      : SHOAL_OK;
@@ -531,7 +590,7 @@ static enum shoal_err answer_from_documents(struct chat_run *run)
             question.question = r->messages[i].content;
         }
     }
-    if (r->format != OUTPUT_TEXT || r->tools.choice > TOOL_CHOICE_NONE) {
+    if (demands_form(r)) {
         return answer_in_form(run, &question, messages);
     }
     if (out->ignored.data == NULL && unused_by_documents(r) != NULL) {

@@ -51,6 +51,9 @@ struct chat_request {
     bool is_verbatim;
     bool is_local_only; /* The messages have text that must not go to a provider. */
     bool takes_default; /* The default model stands in for a name that nobody serves. */
+    /* The documents have no answer, so this stands in the place of the model's text. The model is
+     * asked only if it has tools to call. Empty: it writes. */
+    struct slice abstention;
     /* A front sets the worker's refusal, `is_completion` and the members for a translated request.
      */
     struct provider_terms terms;
@@ -69,6 +72,7 @@ struct chat_choice {
     uint32_t index;
     enum chat_finish finish;
     struct slice text;
+    bool is_refusal;               /* The text abstains, where JSON or a call was demanded. */
     struct slice thought;          /* only if the terms ask for it */
     const struct tool_call *calls; /* The arguments of the last one may be cut. */
     size_t calls_len;
@@ -84,6 +88,9 @@ struct chat_usage {
     uint64_t cached_tokens; /* those of the prompt that did not have to be read again */
     uint64_t cost;          /* limit/money.h */
 };
+
+/* Adds the tokens, and not their cost. */
+void chat_usage_add(struct chat_usage *usage, const struct generate_stats *stats);
 
 struct chat_completion {
     uint64_t id;           /* random */

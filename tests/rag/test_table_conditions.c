@@ -1,0 +1,190 @@
+/* An answer from a table is verified only if its query has each condition of the question, and
+ * those of the questions that it continues. */
+#include "rag/question/conversation.h"
+#include "tests/rag/table_cases.h"
+
+#define TURNS_MAX 3
+
+static void check_verdict(const char *text, const char *question, bool is_verified)
+{
+    const struct table_answer a = answer_of(text, question);
+    if ((a.confidence >= calibration.fitted.verified_min) != is_verified) {
+        fail_msg("%s: %.2f, %s", question, (double)a.confidence, a.guess == NULL ? "" : a.guess);
+    }
+}
+
+static void test_a_verb_for_money_may_mean_a_status(void **state)
+{
+    (void)state;
+    check_draft(orders, "How much does Birch Cafe owe?",
+                "Sum of Amount where Customer is Birch Cafe: 120 + 30 + 65 = 215\n"
+                "(Not verified: the query leaves out \"owe\".)");
+    check_verdict(orders, "Which customer owes the most?", false);
+    check_verdict(orders, "How much does Mill Bakery owe?", false);
+    check_verdict(orders, "What is the total amount for Birch Cafe?", true);
+    check_verdict(orders, "How much money is open?", true);
+}
+
+static void test_a_verb_for_money_may_mean_a_sign_or_a_filled_cell(void **state)
+{
+    (void)state;
+    static const char question[] = "How much did Ann spend?";
+    check_verdict("Name: Ann | Amount: 5\nName: Ann | Amount: 9\nName: Bo | Amount: 4", question,
+                  true);
+    check_verdict("Name: Ann | Amount: -5\nName: Ann | Amount: 9\nName: Bo | Amount: 4", question,
+                  false);
+    check_verdict("Name: Ann | Amount: 5 | Settled: 2025-01-09\nName: Ann | Amount: 9\n"
+                  "Name: Bo | Amount: 4 | Settled: 2025-02-11",
+                  "How much does Ann owe?", false);
+}
+
+static void test_a_small_word_may_be_a_value(void **state)
+{
+    (void)state;
+    static const char rows[] = "Order: 1001 | Country: US | Amount: 120\n"
+                               "Order: 1002 | Country: IT | Amount: 340\n"
+                               "Order: 1003 | Country: US | Amount: 30";
+    static const struct table_case cases[] = {
+        { "What is the total amount of orders from the us?",
+          "Sum of Amount where Country is US: 120 + 30 = 150" },
+    };
+    CHECK(rows, cases);
+    check_verdict(rows, "What is the total amount of orders from it?", false);
+}
+
+static void test_a_currency_must_be_that_of_the_table(void **state)
+{
+    (void)state;
+    static const char *const in_euros[] = {
+        "Shop: Quay | Amount: €5\nShop: Mill | Amount: €9",
+        "Shop: Quay | Amount (EUR): 5\nShop: Mill | Amount (EUR): 9",
+    };
+    for (size_t i = 0; i < sizeof(in_euros) / sizeof(*in_euros); i++) {
+        check_verdict(in_euros[i], "What is the total amount in euros?", true);
+        check_verdict(in_euros[i], "What is the total amount in dollars?", false);
+    }
+    check_verdict("Shop: Quay | Amount: 5\nShop: Mill | Amount: 9",
+                  "What is the total amount in euros?", false);
+}
+
+static void test_the_first_may_be_that_of_the_list(void **state)
+{
+    (void)state;
+    static const char mixed[] = "Runner: Ann | Date: 2025-05-03\nRunner: Bo | Date: 2025-01-09\n"
+                                "Runner: Cy | Date: 2025-03-14";
+    check_verdict(mixed, "Who is the first runner listed?", false);
+    check_verdict(mixed, "Who is the last runner?", false);
+    check_verdict(mixed, "Who is the earliest runner?", true);
+    check_verdict("Runner: Bo | Date: 2025-01-09\nRunner: Cy | Date: 2025-03-14",
+                  "Who is the first runner listed?", true);
+}
+
+static void test_a_cell_may_list_several_values(void **state)
+{
+    (void)state;
+    static const char question[] = "How many different nominees are there?";
+    check_verdict("Prize: Gold | Nominee: Ann\nPrize: Tin | Nominee: Bo\n"
+                  "Prize: Lead | Nominee: Ann",
+                  question, true);
+    check_verdict("Prize: Gold | Nominee: Ann\nPrize: Tin | Nominee: Bo, Cy\n"
+                  "Prize: Lead | Nominee: Ann",
+                  question, false);
+}
+
+static void test_the_top_may_be_the_first_place(void **state)
+{
+    (void)state;
+    static const char rows[] =
+        "Song: Rain | Chart: 14 | Sales: 900\nSong: Sun | Chart: 2 | Sales: 70\n"
+        "Song: Fog | Chart: 37 | Sales: 55";
+    check_verdict(rows, "Which song has the top chart?", false);
+    check_verdict(rows, "Which song has the top sales?", true);
+}
+
+static void test_a_number_counts_as_a_whole(void **state)
+{
+    (void)state;
+    static const char rows[] = "Shop: Quay | Opened: 1990 | Rating: 0.5\n"
+                               "Shop: Mill | Opened: 1994 | Rating: 2.5";
+    check_verdict(rows, "How many shops have a rating under 0.9?", true);
+    check_verdict(rows, "How many shops have a rating under .9?", false);
+    check_verdict(rows, "Which shop opened in 1990?", true);
+    check_verdict(rows, "Which shop opened in the 1990s?", false);
+}
+
+static enum shoal_err find_nothing_alike(void *arg, const struct slice *texts, size_t len,
+                                         float *cosines)
+{
+    (void)arg;
+    (void)texts;
+    memset(cosines, 0, len * sizeof(*cosines));
+    return SHOAL_OK;
+}
+
+/* Answers the last of the turns from the orders. */
+static struct table_answer answer_turns(const char *const turns[TURNS_MAX])
+{
+    const struct likeness likeness = { find_nothing_alike, NULL };
+    const struct table_context context = { .prose = SLICE_LIT("") };
+    struct chat_message history[TURNS_MAX];
+    struct arena arena;
+    struct table table;
+    struct follow_up whole;
+    struct question_terms terms;
+    struct table_answer a;
+    size_t len = 0;
+    for (; len < TURNS_MAX && turns[len] != NULL; len++) {
+        history[len] = (struct chat_message){ .role = SLICE_LIT("user"),
+                                              .content = slice_from_str(turns[len]) };
+    }
+    read_table(SLICE_LIT(orders), &arena, &table);
+    assert_int_equal(
+        conversation_resolve(history, len - 1, history[len - 1].content, &likeness, &arena, &whole),
+        SHOAL_OK);
+    assert_true(terms_read(whole.question, &terms));
+    terms.earlier = whole.earlier;
+    assert_int_equal(table_answer_find(&table, &terms, &context, &a, NULL), SHOAL_OK);
+    arena_release(&arena);
+    return a;
+}
+
+static void test_a_follow_up_keeps_the_conditions(void **state)
+{
+    (void)state;
+    static const char birch[] = "What is the total amount for Birch Cafe?";
+    static const struct {
+        const char *turns[TURNS_MAX];
+        double value;
+        bool is_verified;
+    } cases[] = {
+        { { birch, "How much of that is paid?" }, 150, true },
+        { { birch, "And how much is still open?" }, 65, true },
+        { { birch, "How much of that is paid?", "And how much is still open?" }, 65, true },
+        { { birch, "What is the total amount for Harbour Inn?" }, 45, true },
+        /* This may be about all customers, or not. */
+        { { birch, "What is the total amount of open orders?" }, 110, false },
+    };
+    for (size_t i = 0; i < sizeof(cases) / sizeof(*cases); i++) {
+        const struct table_answer a = answer_turns(cases[i].turns);
+        if (a.result.first.value != cases[i].value ||
+            (a.confidence >= calibration.fitted.verified_min) != cases[i].is_verified) {
+            fail_msg("case %zu: %g, %s", i, a.result.first.value, a.guess == NULL ? "" : a.guess);
+        }
+    }
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_a_verb_for_money_may_mean_a_status),
+        cmocka_unit_test(test_a_verb_for_money_may_mean_a_sign_or_a_filled_cell),
+        cmocka_unit_test(test_a_small_word_may_be_a_value),
+        cmocka_unit_test(test_a_currency_must_be_that_of_the_table),
+        cmocka_unit_test(test_the_first_may_be_that_of_the_list),
+        cmocka_unit_test(test_a_cell_may_list_several_values),
+        cmocka_unit_test(test_the_top_may_be_the_first_place),
+        cmocka_unit_test(test_a_number_counts_as_a_whole),
+        cmocka_unit_test(test_a_follow_up_keeps_the_conditions),
+    };
+    return cmocka_run_group_tests_name("table_conditions", tests, NULL, NULL);
+}
