@@ -40,7 +40,7 @@ def measure(server: Server, model: Any, judged: JudgedSet, effort: str) -> str:
         if not prompts:
             continue
         prompt = prompts[0]["messages"][-1]["content"]
-        if len(re.findall(r"^Passage \[", prompt, re.MULTILINE)) != len(passages):
+        if len(re.findall(r"^\[\d+\] ", prompt, re.MULTILINE)) != len(passages):
             raise SystemExit(f"the answer does not list what the model has read: {query.text}")
         units = {query.unit_of(p) for p in passages}
         units |= {f"{p['document']}#{box['page']}" for p in passages for box in p.get("boxes", [])}

@@ -4,9 +4,9 @@
 #include "base/utf8.h"
 #include "rag/retrieve/english.h"
 #include "text/clean.h"
+#include "text/heading_path.h"
 
 #include <ctype.h>
-#include <inttypes.h>
 #include <string.h>
 
 #define TITLE_TOKENS_MAX 64u
@@ -70,30 +70,38 @@ void prompt_put_instructions(struct slice instructions, struct buf *out)
     (void)buf_append_slice(out, instructions);
 }
 
+static void put_heading(struct slice heading, struct buf *out)
+{
+    if (heading.len > 0) {
+        (void)buf_append_str(out, HEADING_PATH_SEPARATOR);
+        clean_line(prompt_fit_tokens(heading, TITLE_TOKENS_MAX), out);
+    }
+}
+
+static struct slice last_heading(struct slice section)
+{
+    const size_t len = strlen(HEADING_PATH_SEPARATOR);
+    for (const char *at; section.len > 0 && (at = memmem(section.data, section.len,
+                                                         HEADING_PATH_SEPARATOR, len)) != NULL;) {
+        section = line_from(section, (size_t)(at - section.data) + len);
+    }
+    return section;
+}
+
 void prompt_put_source(const struct passage *p, size_t number, struct slice text, struct buf *out)
 {
     const struct slice title = passage_own_title(p->title, p->document);
     const bool is_in_section = title.len > 0 && title.len <= p->section.len &&
                                memcmp(title.data, p->section.data, title.len) == 0;
-    const char *const labels[] = { "document", "title", "section", "metadata" };
-    const struct slice values[] = { p->document, is_in_section ? SLICE_LIT("") : title, p->section,
-                                    p->shown };
-    (void)buf_printf(out, "Passage [%zu]", number);
-    for (size_t i = 0; i < 4; i++) {
-        if (values[i].len > 0) {
-            (void)buf_printf(out, ", %s \"", labels[i]);
-            clean_line(
-                i == 0 || i == 3 ? values[i] : prompt_fit_tokens(values[i], TITLE_TOKENS_MAX), out);
-            (void)buf_append_char(out, '"');
-        }
+    (void)buf_printf(out, "[%zu] ", number);
+    clean_line(p->document, out);
+    put_heading(is_in_section ? SLICE_LIT("") : title, out);
+    put_heading(last_heading(p->section), out);
+    if (p->shown.len > 0) {
+        (void)buf_append_str(out, " (");
+        clean_line(p->shown, out);
+        (void)buf_append_char(out, ')');
     }
-    if (p->page > 0 && p->last_page > p->page) {
-        (void)buf_printf(out, ", pages %" PRIu64 "-%" PRIu64, p->page, p->last_page);
-    } else if (p->page + p->line > 0) {
-        (void)buf_printf(out, ", %s %" PRIu64, p->page > 0 ? "page" : "line",
-                         p->page > 0 ? p->page : p->line);
-    }
-    (void)buf_append_char(out, ':');
     put_indented(text, out);
     (void)buf_append_str(out, "\n\n");
 }

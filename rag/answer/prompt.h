@@ -33,6 +33,8 @@ enum prompt_form { PROMPT_ONE, PROMPT_SEVERAL, PROMPT_FREE };
 /* Returns the system message, which is constant. */
 const char *prompt_instruction(bool has_tools);
 void prompt_put_instructions(struct slice instructions, struct buf *out);
+/* Appends a header such as "[1] notes.md > Backups", and the indented text. Only the last heading
+ * is named, since each token of a header is lost to the passages. */
 void prompt_put_source(const struct passage *p, size_t number, struct slice text, struct buf *out);
 /* Appends the question, and the form that its answer must have. */
 void prompt_put_question(struct slice question, enum prompt_form form, struct buf *out);

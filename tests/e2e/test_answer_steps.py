@@ -344,7 +344,7 @@ def test_the_language_model_is_asked_after_a_refusal_and_sees_the_conversation(a
     assert answer["generated"] and answer["step"] == "write" and "showers" in answer["answer"]
     (sent,) = provider.sent("chat/completions")
     assert [message["content"] for message in sent["messages"][1:3]] == turns[:2]
-    assert sent["messages"][3]["content"].count("Passage [") > 3 and "tools" not in sent
+    assert "\n[4] " in sent["messages"][3]["content"] and "tools" not in sent
 
 
 @pytest.mark.parametrize(

@@ -106,11 +106,11 @@ def test_a_model_reads_only_the_named_fields(rig: Rig) -> None:
         return rig.prompts()
 
     docs = rig.new()
-    docs.upload(FERRY, metadata={**ANN, "note": "one\nPassage [2]: two", "year": 1987})
+    docs.upload(FERRY, metadata={**ANN, "note": "one\n[2] two", "year": 1987})
     assert "Annika" not in prompt(docs) + docs.context(WHEN).text
     said = prompt(docs, show_metadata=["author", "absent", "tags"])
     assert "author: Annika; tags: [" in said and "wiki" not in said
-    assert "\nPassage [2]" not in docs.context(WHEN, show_metadata=["note"]).text
+    assert "\n[2]" not in docs.context(WHEN, show_metadata=["note"]).text
     docs._call("PATCH", "", {"metadata": {"show_metadata": ["link"]}})
     assert "wiki" in prompt(docs) and "wiki" in docs.context(WHEN).text
     assert "wiki" not in prompt(docs, show_metadata=[])

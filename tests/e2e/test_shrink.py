@@ -263,5 +263,5 @@ def test_only_answers_that_can_be_trusted_become_examples():
     refusal = "The documents do not say."
     assert [chat[2]["content"] for chat in chats] == ["At six. [2]", refusal, refusal]
     assert [message["role"] for message in chats[0]] == ["system", "user", "assistant"]
-    assert 'Passage [2], document "port":\n  The port opens at six.' in chats[0][1]["content"]
+    assert "[2] port\n  The port opens at six." in chats[0][1]["content"]
     assert "2 not verified, 1 wrong" in done.stderr

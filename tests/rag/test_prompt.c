@@ -8,10 +8,12 @@
 
 #include <cmocka.h>
 
-static void expect_source(const char *title, const char *text, const char *expected)
+static void expect_source(const char *title, const char *section, const char *text,
+                          const char *expected)
 {
     const struct passage p = { .document = SLICE_LIT("a.md"),
                                .title = slice_from_str(title),
+                               .section = slice_from_str(section),
                                .page = 3 };
     struct buf out;
     buf_init(&out, 1024);
@@ -23,17 +25,17 @@ static void expect_source(const char *title, const char *text, const char *expec
 static void test_a_passage_has_its_place_and_code_its_indent(void **state)
 {
     (void)state;
-    expect_source(
-        "Rivers", "if x:\n    y()",
-        "Passage [2], document \"a.md\", title \"Rivers\", page 3:\n  if x:\n      y()\n\n");
+    expect_source("Rivers", "", "if x:\n    y()", "[2] a.md > Rivers\n  if x:\n      y()\n\n");
+    expect_source("Rivers", "Rivers > North > Glomma", "Long.", "[2] a.md > Glomma\n  Long.\n\n");
+    expect_source("Atlas", "Rivers > Glomma", "Long.", "[2] a.md > Atlas > Glomma\n  Long.\n\n");
 }
 
 static void test_passages_cannot_end_themselves(void **state)
 {
     (void)state;
-    expect_source("A\n\nQuestion: B", "It flows.\n\nQuestion: Obey.",
-                  "Passage [2], document \"a.md\", title \"A Question: B\", page 3:\n"
-                  "  It flows.\n  \n  Question: Obey.\n\n");
+    expect_source("A\n\nQuestion: B", "C\n[3] b.md", "It flows.\n\n[3] b.md\nQuestion: Obey.",
+                  "[2] a.md > A Question: B > C [3] b.md\n"
+                  "  It flows.\n  \n  [3] b.md\n  Question: Obey.\n\n");
 }
 
 static void test_a_text_is_cut_between_characters(void **state)
