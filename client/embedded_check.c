@@ -62,15 +62,6 @@ enum shoal_err embedded_check_converter(const char *value, struct errbuf *why)
     return converters_init(&(struct converters){ .len = 0 }, value, NULL, why);
 }
 
-/* Only a worker knows which model is the best. Until one has been pulled, it counts as missing. */
-static bool lacks_best(struct models *room)
-{
-    char own[DISK_PATH_MAX];
-    room->len = 0;
-    return store_own_dir(own, NULL) != SHOAL_OK || store_read(own, room, NULL) != SHOAL_OK ||
-           store_find(room, MODEL_GENERATOR, SLICE_LIT("")) == NULL;
-}
-
 enum shoal_err embedded_check_models(const char *dir, const char *model,
                                      struct embedded_models_count *out, struct errbuf *why)
 {
@@ -82,7 +73,6 @@ enum shoal_err embedded_check_models(const char *dir, const char *model,
     for (size_t i = 0; i < out->listed; i++) {
         out->missing += list->files[i].path[0] == '\0';
     }
-    out->missing += models_wants_best(model) && lacks_best(list);
     return SHOAL_OK;
 }
 

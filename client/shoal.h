@@ -81,7 +81,7 @@ struct shoal_models {
 /* As shoal_open; `models` may be NULL. SHOAL_E_UNSUPPORTED: it is given for a server. */
 int shoal_open_with_models(const char *url, const struct shoal_options *options,
                            const struct shoal_models *models, struct shoal **out, char *why);
-/* The same with a language model, as `shoald --model` takes it, such as "best". NULL: as the
+/* The same with a language model, as `shoald --model` takes it. NULL: as the
  * variable SHOALD_MODEL says, or the default. */
 int shoal_open_with_generator(const char *url, const struct shoal_options *options,
                               const struct shoal_models *models, const char *generator,

@@ -71,6 +71,16 @@ static const struct json_key message_keys[] = {
 static const struct json_type message_type = { JSON_OBJECT_TYPE(struct chat_message,
                                                                 message_keys) };
 
+static const struct json_key grounded_keys[] = {
+    { JSON_FIELD_LIST("documents", struct grounded_chat, documents, documents_len, json_slice_type),
+      .is_checked = true, .max = GENERATOR_MESSAGES_MAX },
+    { JSON_FIELD_LIST("messages", struct grounded_chat, messages, messages_len, message_type),
+      .is_checked = true, .max = GENERATOR_MESSAGES_MAX },
+    { JSON_FIELD("short", struct grounded_chat, is_short) },
+};
+static const struct json_type grounded_type = { JSON_OBJECT_TYPE(struct grounded_chat,
+                                                                 grounded_keys) };
+
 static const struct json_key tool_keys[] = {
     { OPTIONAL("name", struct chat_tool, name) },
     { OPTIONAL("description", struct chat_tool, description) },
@@ -118,6 +128,7 @@ CONDITION(has_stops, r->stops != NULL);
 CONDITION(has_temperature, r->temperature >= 0);
 CONDITION(has_prompt, r->prompt.len > 0);
 CONDITION(has_tools, r->tools.len > 0 || r->tools.choice != TOOL_CHOICE_AUTO);
+CONDITION(has_documents, r->grounded.documents_len > 0);
 CONDITION(has_logprobs, r->wants_logprobs);
 CONDITION(has_sampling, has_options(&r->sampling));
 
@@ -128,6 +139,8 @@ static const struct json_key common_keys[] = {
     { OPTIONAL("begun", REQUEST, begun), .is_checked = true },
     { JSON_FIELD_LIST("stop", REQUEST, stops, stops_len, json_slice_type),
       .if_empty = JSON_LEFT_OUT, .is_there = has_stops, .max = GENERATOR_STOPS_MAX },
+    { JSON_FIELD_AS("grounded", REQUEST, grounded, grounded_type), .if_empty = JSON_LEFT_OUT,
+      .is_there = has_documents },
     { JSON_FIELD("max_tokens", REQUEST, max_tokens) },
     { OPTIONAL("temperature", REQUEST, temperature), .is_there = has_temperature },
     { OPTIONAL("top_p", REQUEST, top_p) },

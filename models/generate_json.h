@@ -6,7 +6,7 @@
  * used. Without "tenant" the worker keeps nothing of the conversation. With "has_fallback" a
  * gateway does not repeat the request to its provider. Schemas and arguments travel as strings.
  * "tool_choice" and "format" are the numbers of their enums. "top_logprobs" asks for logprobs, also
- * when it is 0.
+ * when it is 0. A worker of an earlier release skips "grounded", and takes the messages.
  *
  * A request that needs more than plain messages has "version": 2, and goes only to workers that
  * have told this version (served_model.h). It has "chat" in the place of "messages", so that a

@@ -19,7 +19,8 @@ enum model_way served_model_way(const struct served_model *model)
     if (size_of(model) >= TOOLS_PARAMETERS_MIN) {
         return MODEL_WAY_TOOLS;
     }
-    return size_of(model) >= PASSAGES_PARAMETERS_MIN ? MODEL_WAY_PASSAGES : MODEL_WAY_SENTENCE;
+    return size_of(model) >= PASSAGES_PARAMETERS_MIN || model->is_awaited ? MODEL_WAY_PASSAGES
+                                                                          : MODEL_WAY_NONE;
 }
 
 bool served_model_is_better(const struct served_model *a, const struct served_model *b)
@@ -117,6 +118,7 @@ static const struct json_key model_keys[] = {
     { FIELD("read_tokens_per_s", read_tokens_per_s) },
     { FIELD("asleep", asleep) },
     { OPTIONAL("on_demand", is_on_demand) },
+    { OPTIONAL("awaited", is_awaited) },
     { OPTIONAL("write_tokens_per_s", write_tokens_per_s) },
     { OPTIONAL("slots", slots) },
     { OPTIONAL("load_ms", load_ms) },

@@ -19,8 +19,8 @@ struct trusted_keys;
 
 /* How a language model answers questions, from the least trust to the most. */
 enum model_way {
-    MODEL_WAY_SENTENCE, /* It writes only under the effort "thorough". */
-    MODEL_WAY_PASSAGES, /* It answers from one prompt, and is checked strictly. */
+    MODEL_WAY_NONE,     /* It serves chats, and writes no answers. */
+    MODEL_WAY_PASSAGES, /* It answers from one prompt. */
     MODEL_WAY_TOOLS     /* It also searches, reads and queries by itself. */
 };
 
@@ -51,6 +51,7 @@ struct served_model {
     uint32_t version;  /* of the calls that its worker knows (generate_json.h); 0: the first */
     bool asleep;       /* It is not in memory, so the next request waits until it is loaded. */
     bool is_on_demand; /* Its download begins with the first request for it. */
+    bool is_awaited;   /* It is missing, and will then be the default language model. */
     /* How far its download is, or "failed". Empty: it is on demand, or the worker has the file. */
     char fetch[SERVED_MODEL_FETCH_MAX];
     char device[MODEL_DEVICE_MAX + 1]; /* the GPUs that it is on; empty for the CPU, and asleep */

@@ -23,9 +23,6 @@ static const struct json_key facts_keys[] = {
       .take = take_state },
     { JSON_FIELD("order_trouble", struct worker_facts, order_trouble) },
     { JSON_FIELD("failed_model", struct worker_facts, failed_model), .if_empty = JSON_LEFT_OUT },
-    { JSON_FIELD("advice", struct worker_facts, advice.text) },
-    { JSON_FIELD("advice_is_choice", struct worker_facts, advice.is_choice) },
-    { JSON_FIELD("advice_is_offer", struct worker_facts, advice.is_offer) },
 };
 const struct json_type worker_facts_type = { JSON_OBJECT_TYPE(struct worker_facts, facts_keys) };
 

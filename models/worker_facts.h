@@ -15,15 +15,7 @@
 
 enum order_state { ORDER_UNDER_WAY, ORDER_DONE, ORDER_FAILED };
 
-/* What a worker has to tell its operator about language models (model_ladder.h). */
-struct model_advice {
-    char text[320]; /* may be empty */
-    bool is_choice; /* It explains `--model best`. Otherwise it suggests that option. */
-    bool is_offer;  /* It suggests the setting larger-model instead, also to a folder's console. */
-};
-
 struct worker_facts {
-    struct model_advice advice;
     char labels[WORKER_LABELS_MAX + 1]; /* with commas between them */
     uint64_t memory_bytes;              /* for weights; 0: not known */
     uint64_t used_bytes;                /* of that, by its models and by parts of others' */

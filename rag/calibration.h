@@ -181,18 +181,14 @@ struct calibration {
      * needs a provider with a trusted model for the others. */
     struct {
         float entailed_min; /* It is supported if a passage entails it so likely. */
-        struct sentence_limits {
-            float contradicted_min; /* It is left out if its passage contradicts it so likely, */
-            float overlap_min; /* or if it is not supported and its passages have less of it. */
-        } strict, trusted;
+        struct {
+            float contradicted_min; /* A near copy is not supported if contradicted so likely. */
+        } strict;
+        struct {
+            float contradicted_min; /* It is marked if its passage contradicts it so likely. */
+            float overlap_min;      /* It is not plausible if its passages have less of it. */
+        } trusted;
     } support;
-
-    /* Under `effort: auto`, a model without tools is asked only if a hit is so relevant. Without
-     * the fact in its prompt, it invents one. It is the highest bound that 0.4 of the answerable
-     * questions of bench/answers/tuning pass. */
-    struct {
-        float relevance_min;
-    } writing;
 };
 
 extern struct calibration calibration;

@@ -29,7 +29,8 @@ static bool is_retired(struct slice name)
            line_begins(name, "short_answer.") || slice_is(name, "ellipsis.likeness_sure") ||
            slice_is(name, "list.likely_min") || slice_is(name, "support.passage_margin") ||
            line_begins(name, "reranking.") || line_begins(name, "ordering.") ||
-           line_begins(name, "plausible.");
+           line_begins(name, "plausible.") || line_begins(name, "writing.") ||
+           slice_is(name, "support.strict.overlap_min");
 }
 
 /* Checks the value, and stores it unless it is a dry run. */

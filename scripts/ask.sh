@@ -27,8 +27,21 @@ fi
 # The programs fetch the other encoders themselves, in the background or when a question needs them.
 SHOAL_LEAVE_OUT="later second chat" "$root/scripts/build.sh" >&2
 [ -n "${1:-}" ] || printf '\nAsking the manual in docs/: %s\n\n' "$question" >&2
+ask() {
+    "$root/build/bin/shoal" ask "$@" "$folder" -- "$question"
+}
+
+# The quick build runs no language model, so a question that needs one is asked again afterwards.
 status=0
-"$root/build/bin/shoal" ask "$folder" -- "$question" || status=$?
+needs_writer=false
+if [ "${SHOAL_QUICK:-OFF}" = ON ]; then
+    ask --effort quick || status=$?
+    [[ $status != 0 || $(ask --effort quick --json) == *'"verdict":"verified"'* ]] ||
+        needs_writer=true
+else
+    ask || status=$?
+fi
 [ -n "${1:-}" ] || printf '\nTo ask your own files:\n\n    %s\n' "$example" >&2
 SHOAL_LEAVE_OUT="later second" "$root/scripts/build.sh" rest >&2
+! $needs_writer || ask || status=$?
 exit "$status"

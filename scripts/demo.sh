@@ -5,8 +5,8 @@
 #   demo.sh        starts three shoald processes on free ports, each with a replica of three shards.
 #                  It ingests the Debian Reference, asks as soon as the first chapter is in, limits
 #                  a tenant, and kills a process before the last question. Then it completes the
-#                  build, restarts the cluster and has the local language model write an answer,
-#                  whose words it shows with the verdict of the check.
+#                  build, restarts the cluster and has the local language model write an answer.
+#                  With SHOALD_WRITER=off or little memory, the small model writes in its place.
 #                  It ends with 0 only if each step did what it shows.
 #   demo.sh run    the same cluster and corpus on the default ports, until Ctrl-C
 #
@@ -18,10 +18,13 @@ DATA=build/demo
 CORPUS=/usr/share/debian-reference
 COLLECTION=debian
 START_WAIT_S=60
+WRITER=granite-3.3-2b-instruct
+SMALL_MODEL=smollm2-360m-instruct
 # A short chapter, and a question that it answers.
 FIRST_CHAPTER=ch03.en.html
 FIRST_QUESTION="Which service logs kernel and system messages?"
 SECOND_QUESTION="What does the command du report?"
+EVERYDAY_QUESTION="My disk is nearly full. Which command shows what takes up the space?"
 LAST_QUESTION="What does umask do?"
 
 declare -A PIDS=()
@@ -117,7 +120,7 @@ wait_for_model() {
 
 ask() {
     headline "$1"
-    shoal ask "$COLLECTION" "$1" | tee "$DATA/answer.txt"
+    shoal ask "$COLLECTION" "$@" | tee "$DATA/answer.txt"
     # A refusal shows the nearest passage in the form of a citation.
     if grep -q '^The nearest passage:' "$DATA/answer.txt" ||
         ! grep -q '^\[1\] ' "$DATA/answer.txt"; then
@@ -140,12 +143,28 @@ limit_a_tenant() {
     [[ $statuses == *200*429 ]] || die "the tenant was not limited"
 }
 
-# The quick build has no language model, so this comes last. The check may withhold what the model
-# wrote, and Shoal then quotes. The trace has the model's words either way.
+# The quick build has no language model, so this comes last. The first question begins the download.
 let_the_model_write() {
     wait_for_model generator
-    headline "$SECOND_QUESTION (asking the local language model)"
-    shoal ask "$COLLECTION" "$SECOND_QUESTION" --effort thorough --trace | tee "$DATA/answer.txt"
+    if ! shoal status | grep -q "^model .*$WRITER"; then
+        let_the_small_model_write
+        return
+    fi
+    while shoal ask "$COLLECTION" "$EVERYDAY_QUESTION" --json | grep '"awaits_model"' >/dev/null; do
+        shoal status | grep "^model .*$WRITER" >&2
+        sleep 10
+    done
+    ask "$EVERYDAY_QUESTION"
+    grep -q "written by $WRITER" "$DATA/answer.txt" || die "the language model did not write"
+}
+
+# It writes no answers unless it is given that mode. Each sentence has the verdict of the check.
+let_the_small_model_write() {
+    headline "$SECOND_QUESTION (asking the small language model)"
+    curl -fsS -o /dev/null -X PUT "$HTTP/v1/model-checks/$SMALL_MODEL" -d '{"way": "passages"}'
+    shoal ask "$COLLECTION" "$SECOND_QUESTION" --effort thorough --limit 3 --trace |
+        tee "$DATA/answer.txt"
+    shoal model uncheck "$SMALL_MODEL" >/dev/null
     grep -q ' write: .*, and wrote: .' "$DATA/answer.txt" || die "the language model did not write"
 }
 
@@ -164,12 +183,12 @@ ingest_and_ask() {
     shoal ingest --shards 3 "$COLLECTION" "$CORPUS/$FIRST_CHAPTER"
     shoal ingest "$COLLECTION" "$CORPUS"/*.en.html >"$DATA/ingest.log" 2>&1 &
     rest=$!
-    ask "$FIRST_QUESTION"
+    ask "$FIRST_QUESTION" --effort quick
     plan_done answer $(((SECONDS - begun) * $(nproc)))
     headline "The first answer, $SECONDS s after the start. Reading the other chapters"
     wait "$rest" || die "the ingest failed: $(tail -n 3 "$DATA/ingest.log")"
     shoal status
-    ask "$SECOND_QUESTION"
+    ask "$SECOND_QUESTION" --effort quick
 }
 
 case ${1:-demo} in
@@ -181,7 +200,7 @@ demo)
     ingest_and_ask
     limit_a_tenant
     kill_process c
-    ask "$LAST_QUESTION"
+    ask "$LAST_QUESTION" --effort quick
     [ "$FAILED" -eq 0 ] || exit 1
     stop_all
     SHOAL_PLAN='' scripts/build.sh rest
@@ -196,7 +215,7 @@ run)
     start_cluster 127.0.0.1:6333 tcp://127.0.0.1:6334
     wait_for_model reader
     ingest_and_ask
-    ask "$LAST_QUESTION"
+    ask "$LAST_QUESTION" --effort quick
     headline "Running: HTTP on $HTTP, NNG on $NNG. Try, from another terminal:"
     printf '  %s\n' "build/bin/shoal ask $COLLECTION \"What is a symbolic link?\"" \
         "curl -s http://$HTTP/collections" "Ctrl-C ends it." >&2

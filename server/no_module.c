@@ -57,6 +57,7 @@ static const struct absent_path absent[] = {
 static const struct config_option rows[] = {
     SWITCH("models"), SWITCH("model"), SWITCH("provider"), SWITCH("source-roots"),
     SWITCH("converter"),
+    UNUSED("writer"),
     UNUSED("gpu"), UNUSED("model-keys"), UNUSED("model-threads"), UNUSED("model-idle"),
     UNUSED("model-memory"), UNUSED("model-context"), UNUSED("model-slots"), UNUSED("model-draft"),
     UNUSED("prompt-cache"), UNUSED("labels"), UNUSED("scheduler"), UNUSED("pin"),

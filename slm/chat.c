@@ -1,6 +1,7 @@
 #include "slm/chat.h"
 
 #include "base/json/json_literal.h"
+#include "base/scope.h"
 #include "slm/chat/conversation.h"
 #include "slm/schema/schema.h"
 
@@ -161,12 +162,19 @@ static enum shoal_err apply_template(struct planner *p)
     if (has_native_calls(p)) {
         conversation__print_tools(&p->conversation, &tools);
     }
+    SCOPED(buf_release) struct buf documents = buf_make(TEXT_BYTES_MAX);
+    if (p->request->grounded.documents_len > 0) {
+        conversation__print_documents(&p->conversation, &documents);
+    }
+    request.documents = buf_slice(&documents);
+    request.wants_short_answer = p->request->grounded.is_short;
     request.messages = buf_slice(&messages);
     request.shown_tools = buf_slice(&tools);
     request.continues = p->conversation.ends_in_answer;
     chat__release(p->plan);
     buf_reset(&p->prompt);
     enum shoal_err rc = messages.failed != SHOAL_OK ? messages.failed : tools.failed;
+    rc = rc != SHOAL_OK ? rc : documents.failed;
     if (rc == SHOAL_OK) {
         rc = llama_common__apply(p->chat->template.jinja, &request, &p->plan->layout, p->why);
     }
@@ -353,9 +361,25 @@ static enum shoal_err tokenize(struct planner *p, struct chat_tokens *out)
     return rc == SHOAL_OK ? control_tokens__begin(control, out) : rc;
 }
 
-enum shoal_err chat__plan(const struct chat_model *chat, const struct generator_request *request,
+/* Returns the request with the one of its two forms that the model takes. */
+static struct generator_request choose_form(const struct chat_model *chat,
+                                            struct generator_request r)
+{
+    if (chat->template.takes_documents && r.grounded.documents_len > 0) {
+        r.messages = r.grounded.messages;
+        r.messages_len = r.grounded.messages_len;
+        r.messages_constant = 0;
+    } else {
+        r.grounded = (struct grounded_chat){ .documents_len = 0 };
+    }
+    return r;
+}
+
+enum shoal_err chat__plan(const struct chat_model *chat, const struct generator_request *given,
                           struct chat_tokens *prompt, struct chat_plan *out, struct errbuf *why)
 {
+    const struct generator_request chosen = choose_form(chat, *given);
+    const struct generator_request *request = &chosen;
     struct planner p = { .chat = chat,
                          .request = request,
                          .conversation = { .control = &chat->control, .request = request },

@@ -36,6 +36,15 @@ struct chat_message {
     struct slice parts;
 };
 
+/* Another form of a request, which only a model takes whose template lays out documents. */
+struct grounded_chat {
+    const struct slice *documents;
+    size_t documents_len; /* 0: there is no such form */
+    const struct chat_message *messages;
+    size_t messages_len;
+    bool is_short; /* The template is asked for a short answer. */
+};
+
 struct chat_tool {
     struct slice name;
     struct slice description;

@@ -83,9 +83,10 @@ struct generator_request {
     size_t messages_len;
     struct slice prompt;
     bool prompt_is_plain;
-    struct chat_tools tools;   /* only with messages */
-    enum output_format format; /* of the text; the model may still call tools instead */
-    struct slice schema;       /* the text of the JSON schema, for OUTPUT_JSON_SCHEMA */
+    struct grounded_chat grounded; /* only beside messages */
+    struct chat_tools tools;       /* only with messages */
+    enum output_format format;     /* of the text; the model may still call tools instead */
+    struct slice schema;           /* the text of the JSON schema, for OUTPUT_JSON_SCHEMA */
     /* What the answer has said already, by whichever model; it goes on behind it. */
     struct slice begun;
 

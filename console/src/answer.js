@@ -206,6 +206,5 @@ export function answerView(answer, { citations, found }, open) {
       : sources(citations, open),
     hitsView(hits, open),
     found && reasoning(answer, found, open),
-    answer.hint && h("small", {}, answer.hint),
   ];
 }

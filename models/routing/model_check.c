@@ -1,18 +1,19 @@
 #include "models/routing/model_check.h"
 
-static const char *const way_words[] = { "sentence", "passages", "tools", NULL };
+static const char *const way_words[] = { "none", "passages", "tools", NULL };
 static const struct json_type way_type = { JSON_WORD_TYPE(way_words) };
 
 static enum shoal_err take_way(struct json_reader *r, struct json_value v, void *way_out)
 {
     struct slice word;
     for (size_t i = 0; json_string(v, &word) && way_words[i] != NULL; i++) {
-        if (slice_is(word, way_words[i])) {
+        /* Catalogs up to 0.6.0 have the word "sentence". */
+        if (slice_is(word, way_words[i]) || (i == MODEL_WAY_NONE && slice_is(word, "sentence"))) {
             *(enum model_way *)way_out = (enum model_way)i;
             return SHOAL_OK;
         }
     }
-    return json_wrong(r, v, "\"sentence\", \"passages\" or \"tools\"");
+    return json_wrong(r, v, "\"none\", \"passages\" or \"tools\"");
 }
 
 /* With a taker, a request may lack what is always written. */
@@ -70,9 +71,8 @@ void model_check_apply(const struct catalog_map *m, struct served_model *models,
             continue;
         }
         /* A record that cannot be read earns no trust. Listing the checks reports the error. */
-        model->checked_way = model_check_parse(record, &check, NULL) == SHOAL_OK
-                                 ? check.way
-                                 : MODEL_WAY_SENTENCE;
+        model->checked_way = model_check_parse(record, &check, NULL) == SHOAL_OK ? check.way
+                                                                                 : MODEL_WAY_NONE;
         model->is_checked = check.weights == 0 || model->weights == 0 ||
                             check.weights == model->weights;
     }

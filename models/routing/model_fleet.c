@@ -310,19 +310,3 @@ enum shoal_err model_fleet_list(struct model_router *router, uint64_t deadline_n
     }
     return list_pins(r->pins == NULL ? "" : r->pins, arena, out);
 }
-
-bool model_fleet_take_advice(struct model_router *router, bool only_offer, struct model_advice *out)
-{
-    struct worker_registry *r = router->registry;
-    out->text[0] = '\0';
-    mutex_lock(&r->mutex);
-    for (size_t i = 0; i < r->len && !r->has_given_advice; i++) {
-        if (!r->workers[i]->is_remote && strcmp(r->workers[i]->name, r->expected) == 0 &&
-            (!only_offer || r->workers[i]->facts.advice.is_offer)) {
-            *out = r->workers[i]->facts.advice;
-            r->has_given_advice = true;
-        }
-    }
-    mutex_unlock(&r->mutex);
-    return out->text[0] != '\0';
-}

@@ -54,8 +54,5 @@ SHOAL_MUST_CHECK enum shoal_err model_fleet_print(struct model_router *local,
 SHOAL_MUST_CHECK enum shoal_err model_fleet_instruct(struct model_router *router, struct slice url,
                                                      struct arena *arena,
                                                      struct worker_instructions *out);
-/* Gives the advice of the worker that this process has started. Returns true once at most. */
-bool model_fleet_take_advice(struct model_router *router, bool only_offer,
-                             struct model_advice *out);
 
 #endif

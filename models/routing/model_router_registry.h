@@ -55,7 +55,6 @@ struct worker_registry {
     struct cost_tally *costs;                 /* NULL: none */
     uint32_t held;                            /* requests that wait for a worker */
     bool is_stopped;
-    bool has_given_advice;
 };
 
 /* No call may be under way. */

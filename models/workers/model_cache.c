@@ -164,6 +164,20 @@ static bool is_below(const char *dir, const char *path)
     return len > 0 && strncmp(path, dir, len) == 0 && path[len] == '/';
 }
 
+/* Returns the slot of a language model that serves until the default one has come, or else 0. */
+static size_t find_stand_in(const struct model_cache *cache)
+{
+    const struct model_cache_slot *first = cache->models;
+    for (size_t i = 1;
+         i < cache->len && model_cache__is_awaited(first) && first->state == SLOT_MISSING; i++) {
+        if (cache->models[i].file.kind == MODEL_GENERATOR &&
+            cache->models[i].state != SLOT_MISSING) {
+            return i;
+        }
+    }
+    return 0;
+}
+
 enum shoal_err model_cache_open(const struct model_cache_config *config, struct model_cache **out)
 {
     const struct models *models = config->models;
@@ -208,6 +222,7 @@ enum shoal_err model_cache_open(const struct model_cache_config *config, struct 
         }
     }
     cache->first_len = cache->len;
+    cache->front = find_stand_in(cache);
     return SHOAL_OK;
 }
 
@@ -374,6 +389,9 @@ enum shoal_err model_cache_acquire(struct model_cache *cache, enum model_kind ki
         return err_set(why, SHOAL_EUNAVAILABLE, "this generator has no %s%s%.*s",
                        model_kind_word(kind), name.len > 0 ? " " : "", (int)name.len,
                        name.len > 0 ? name.data : "");
+    }
+    if (kind == MODEL_GENERATOR && name.len == 0 && cache->front > 0) {
+        model_cache__request_fetch(cache, cache->models);
     }
     /* New requests for a model that is to make room yield, or the other model could starve. */
     while (m->is_dismissed && cache->room_waiters > 0) {

@@ -5,7 +5,9 @@
  * A language model that finds no room in the cache's memory first evicts others, the least recently
  * used one first. If that one is in use, it takes no new requests and is evicted after its last.
  * The other kinds count against the memory, but are always loaded and never make room.
- * The cache also downloads the listed models that are not on this machine.
+ * The cache also downloads the listed models that are not on this machine. While the default
+ * language model is missing and on demand, the next one that is here serves in its place, and the
+ * first request begins the download.
  *
  * Threads: any. */
 #ifndef SHOAL_MODELS_WORKERS_MODEL_CACHE_H

@@ -156,9 +156,7 @@ static enum shoal_err pull(struct model_cache *cache, struct model_cache_slot *m
         m->fetch[0] = '\0';
         cache->changes++;
         model_cache__describe(cache, m);
-        if (cache->fit != NULL && strcmp(cache->fit->successor, m->file.name) == 0) {
-            cache->front = (size_t)(m - cache->models);
-        }
+        cache->front = model_cache__is_awaited(m) ? 0 : cache->front;
     } else if (rc == SHOAL_EBUSY) {
         model_cache__set_fetch_state(m, "another process is fetching it");
     } else if (rc != SHOAL_ECANCELED) {

@@ -64,7 +64,7 @@ struct model_cache {
     struct cond changed; /* A slot is no longer busy or used, or the cache has stopped. */
     /* guarded by lock */
     bool stopped;
-    size_t front; /* Searches and lists begin with this slot: the successor, once it is here. */
+    size_t front; /* Searches and lists begin with this slot: an awaited model's stand-in. */
     unsigned room_waiters; /* requests that wait until a model in use can be evicted */
     uint64_t changes;
     uint64_t lent_bytes;
@@ -85,6 +85,12 @@ SHOAL_MUST_CHECK enum shoal_err model_cache__split(const struct model_cache *cac
 void model_cache__foresee_split(const struct model_cache *cache, struct model_cache_slot *m);
 /* Returns the tokens of a split model's context, all of which are allocated at once. */
 uint32_t model_cache__split_context(const struct model_cache *cache);
+
+/* Returns whether it is the default language model, and is fetched only for a request. */
+static inline bool model_cache__is_awaited(const struct model_cache_slot *m)
+{
+    return m->is_default && m->file.kind == MODEL_GENERATOR && m->file.is_on_demand;
+}
 
 /* The caller of these holds the lock. */
 static inline struct model_cache_slot *model_cache__in_order(struct model_cache *cache, size_t i)

@@ -228,6 +228,7 @@ size_t model_cache_list(struct model_cache *cache, struct served_model *out)
             .is_loading = m->state == SLOT_BUSY,
             .asleep = m->state == SLOT_ASLEEP || m->is_on_demand,
             .is_on_demand = m->is_on_demand,
+            .is_awaited = m->state == SLOT_MISSING && model_cache__is_awaited(m),
             .prefixes = m->prefixes,
             .signers_len = m->signer[0] != '\0',
             .has_bad_signature = m->has_bad_signature,

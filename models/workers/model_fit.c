@@ -34,13 +34,22 @@ static uint32_t least_context(const struct choice *c, struct model_memory memory
                : MODEL_FIT_CONTEXT_MIN;
 }
 
+static struct model_memory memory_of(const struct choice *c, const struct listed_model *model)
+{
+    if (model->path[0] != '\0') {
+        return c->config->memory_of(model->path);
+    }
+    const bool is_known = model == c->models->files && model->kind == MODEL_GENERATOR &&
+                          c->config->of_missing_generator.bytes > 0;
+    return is_known ? c->config->of_missing_generator
+                    : (struct model_memory){ .bytes = UNKNOWN_BYTES };
+}
+
 /* Gives the model its memory, or else takes it off the list. Returns whether it stays. */
 static bool admit(struct choice *c, size_t i, bool must_stay)
 {
     struct listed_model *model = &c->models->files[i];
-    const struct model_memory memory = model->path[0] == '\0'
-                                           ? (struct model_memory){ .bytes = UNKNOWN_BYTES }
-                                           : c->config->memory_of(model->path);
+    const struct model_memory memory = memory_of(c, model);
     const bool is_generator = model->kind == MODEL_GENERATOR;
     const uint64_t needed = memory.bytes +
                             (is_generator ? least_context(c, memory) * memory.token_bytes : 0);

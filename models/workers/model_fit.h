@@ -19,17 +19,16 @@
 #define MODEL_FIT_CONTEXT_MIN 2048
 
 struct model_fit_config {
-    uint64_t budget_bytes;   /* for all models together */
-    bool is_generator_named; /* The first language model was asked for. */
+    uint64_t budget_bytes;                    /* for all models together */
+    bool is_generator_named;                  /* The first language model was asked for. */
     struct model_memory (*memory_of)(const char *path);
+    struct model_memory of_missing_generator; /* the first, if it has no file; zero: not known */
 };
 
-/* What was left out, and what is to come. Starts zeroed. */
+/* What was left out. Starts zeroed. */
 struct model_fit {
     char left_out[MODELS_MAX][MODEL_NAME_MAX + 1];
     size_t len;
-    /* A language model that becomes the default one when it has been fetched; or empty. */
-    char successor[MODEL_NAME_MAX + 1];
 };
 
 /* The part of the cgroup's or the machine's memory that is not kept for the database. */

@@ -51,7 +51,6 @@ struct model_worker {
     struct lent_parts *lent;
     bool has_authenticated_links;
     const char *labels;
-    struct model_advice advice;
     const struct trusted_keys *keys;
     bool has_store;
     char store[DISK_PATH_MAX];
@@ -394,8 +393,7 @@ static void describe(struct model_worker *r, struct worker_registration *out)
     put_whole(out->zone, sizeof(out->zone), r->listener->transport->zone);
     put_whole(out->url, sizeof(out->url),
               r->advertise != NULL ? r->advertise : model_worker_url(r));
-    out->facts = (struct worker_facts){ .advice = r->advice,
-                                        .memory_bytes = model_cache_memory_bytes(r->cache),
+    out->facts = (struct worker_facts){ .memory_bytes = model_cache_memory_bytes(r->cache),
                                         .used_bytes = model_cache_used_bytes(r->cache) };
     (void)slice_put(out->facts.labels, sizeof(out->facts.labels), 0, slice_from_str(r->labels));
     worker_orders_tell(r, &out->facts);
@@ -565,7 +563,6 @@ enum shoal_err model_worker_open(const struct model_worker_config *config,
     r->clock = config->clock;
     r->rand = config->rand;
     r->name = config->name;
-    r->advice = config->advice;
     r->labels = config->labels != NULL ? config->labels : "";
     r->advertise = config->advertise;
     r->has_authenticated_links = config->has_authenticated_links;

@@ -29,12 +29,11 @@ struct model_worker_config {
     const char *advertise; /* where the gateway reaches the worker; NULL: at `url` */
     const char *join;      /* addresses of gateways, with commas between them */
     const char *name;
-    const struct models *models; /* This and the next outlive the worker. */
-    const char *store;           /* as in model_cache.h; may be NULL */
-    uint32_t threads;            /* for each model; 0: one per core */
-    uint64_t idle_ms;            /* as in model_cache.h */
-    uint64_t memory_bytes;       /* as in model_cache.h */
-    struct model_advice advice;
+    const struct models *models;       /* This and the next outlive the worker. */
+    const char *store;                 /* as in model_cache.h; may be NULL */
+    uint32_t threads;                  /* for each model; 0: one per core */
+    uint64_t idle_ms;                  /* as in model_cache.h */
+    uint64_t memory_bytes;             /* as in model_cache.h */
     const char *labels;                /* at most WORKER_LABELS_MAX bytes; may be NULL */
     struct generator_config generator; /* as in model_cache.h */
     const struct trusted_keys *keys;   /* as in model_cache.h */

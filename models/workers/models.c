@@ -1,8 +1,8 @@
 #include "models/workers/models.h"
 
 #include "models/best_embedder.h"
+#include "models/default_writer.h"
 #include "models/embedder_names.h"
-#include "models/workers/model_ladder.h"
 #include "slm/hub/pull.h"
 
 #include <stdio.h>
@@ -71,11 +71,6 @@ static enum shoal_err read_own(struct models *out, struct errbuf *why)
     return SHOAL_OK;
 }
 
-bool models_wants_best(const char *generator)
-{
-    return generator != NULL && strcmp(generator, MODEL_LADDER_BEST) == 0;
-}
-
 /* A store lists models as they arrive, and that order must not change the default's vectors. */
 static void order_embedders(struct models *m)
 {
@@ -101,10 +96,22 @@ enum shoal_err models_load(const char *dir, const char *generator, struct models
     }
     order_embedders(out);
     if (generator != NULL) {
-        TRY(put_generator(models_wants_best(generator) ? MODEL_LADDER_LOWEST : generator, out,
-                          why));
+        TRY(put_generator(generator, out, why));
         out->len = off ? 1 : out->len;
     }
+    return SHOAL_OK;
+}
+
+enum shoal_err models_add_writer(struct models *m, struct errbuf *why)
+{
+    char name[MODEL_NAME_MAX + 1];
+    (void)pull_name(DEFAULT_WRITER_SOURCE, name);
+    for (struct listed_model *f = m->files; f < m->files + m->len; f++) {
+        f->is_on_demand |= f->kind == MODEL_GENERATOR;
+    }
+    const bool is_listed = store_find(m, MODEL_GENERATOR, slice_from_str(name)) != NULL;
+    TRY(put_generator(is_listed ? name : DEFAULT_WRITER_SOURCE, m, why));
+    m->files[0].is_on_demand = true;
     return SHOAL_OK;
 }
 

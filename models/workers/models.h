@@ -18,8 +18,8 @@ SHOAL_MUST_CHECK enum shoal_err models_load(const char *dir, const char *generat
  * lacks, appends that model without a path. `word` may be NULL. SHOAL_EFULL. */
 SHOAL_MUST_CHECK enum shoal_err models_add_embedder(const char *word, struct models *m,
                                                     struct errbuf *why);
-/* Returns whether --model leaves the choice to the worker (model_ladder.h). Until that has chosen,
- * the lowest model of the ladder stands in. */
-bool models_wants_best(const char *generator);
+/* Makes the model of default_writer.h the first language model. From now on each language model
+ * that is missing is fetched only on demand. SHOAL_EFULL. */
+SHOAL_MUST_CHECK enum shoal_err models_add_writer(struct models *m, struct errbuf *why);
 
 #endif

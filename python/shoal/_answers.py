@@ -82,8 +82,6 @@ class AnswerStream(Iterator[str]):
         elif event["type"] == "token":
             self._pieces.append(str(event["text"]))
         else:
-            if "hint" in event:
-                _download.say(event["hint"])
             self._told.append(event)
 
     def _has_piece(self) -> bool:

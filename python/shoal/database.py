@@ -618,8 +618,7 @@ def open(
     :param providers: servers with OpenAI's API whose models a directory may use, each as
         ``shoald --provider`` takes it: ``"http://localhost:11434,generator=llama3.2"``.
     :param local_models: with ``False`` a directory fetches and runs no model of its own.
-    :param model: a directory's language model, as ``shoald --model`` takes it. ``"best"`` is the
-        best one that this machine runs at reading speed.
+    :param model: a directory's language model, as ``shoald --model`` takes it.
     :param shared: other processes may open the directory too, with the same arguments. They share
         one server, which runs in the background until the last of them has closed it.
     """

@@ -35,6 +35,9 @@ static const struct json_key passages_keys[] = {
     { JSON_FIELD("writing", struct answer, is_writing), .if_empty = JSON_LEFT_OUT,
       .description =
           "A language model is generating the answer, so the stream's text may take time." },
+    { JSON_FIELD("awaits_model", struct answer, awaits_model), .if_empty = JSON_LEFT_OUT,
+      .description = "The default language model is being downloaded. Once it is there, the same "
+                     "question gets a written answer." },
     { JSON_FIELD_AS("coverage", struct answer, passages.coverage, coverage_type) },
     { JSON_FIELD_AS("backlog", struct answer, passages.backlog, backlog_status_type) },
 };
@@ -212,9 +215,6 @@ static const struct json_key done_keys[] = {
     { JSON_FIELD_ARRAY("notes", struct answer, notes, notes_len, json_slice_type),
       .description = "Reasons why the answer may be incomplete, and the sentences that are "
                      "contradicted or not confirmed." },
-    { JSON_FIELD("hint", struct answer, hint), .if_empty = JSON_LEFT_OUT,
-      .description =
-          "Shown once, to the operator: what `--model best` has chosen, or would choose." },
     { JSON_FIELD("warning", struct answer, warning), .if_empty = JSON_LEFT_OUT,
       .description =
           "In a stream, the `warning` that an unstreamed reply has beside its `result`." },

@@ -85,7 +85,8 @@ struct answer {
     struct passages passages;
     struct passage sources[ANSWER_SOURCES_MAX]; /* the best hits; each quote is an excerpt */
     size_t sources_len;
-    bool is_writing; /* A language model is asked for the answer. */
+    bool is_writing;   /* A language model is asked for the answer. */
+    bool awaits_model; /* That model is being fetched, so it will not write yet. */
 
     /* These are set before the event of the citations. */
     struct passage *citations; /* numbered as the text cites them */
@@ -111,7 +112,6 @@ struct answer {
     struct slice notes[ANSWER_NOTES_MAX];
     size_t notes_len;
     const char *cause;   /* what notes for end users have left out; may be NULL */
-    const char *hint;    /* The service sets it; may be NULL. */
     const char *warning; /* the call's, which a stream has no envelope for; may be NULL */
     struct evidence evidence;
     const char *finish;               /* "stop", "length", "canceled" or "abstained" */

@@ -39,17 +39,9 @@ struct quote_form answer_draft_form(const struct answer_draft *d, const struct a
     return quote_form(&d->passages->list[s->citation].parts, s->quote);
 }
 
-/* Steps and commands are never put into a model's words, nor is what has been calculated. */
 bool answer_draft_is_quoted(const struct answer_draft *d)
 {
     return d->step >= ANSWER_STEP_READ && d->step <= ANSWER_STEP_ENTAIL && !d->has_computed;
-}
-
-bool answer_draft_is_verbatim(const struct answer_draft *d)
-{
-    const bool has_code = d->sentences_len > 0 && answer_draft_form(d, d->sentences).has_code;
-    const bool is_exact = d->is_verbatim || has_code || d->step == ANSWER_STEP_COMPUTE;
-    return d->step == ANSWER_STEP_FILES || (is_exact && answer_draft_answers(d));
 }
 
 enum shoal_err answer_draft_note(struct answer_draft *d, struct slice text, struct arena *arena)

@@ -21,7 +21,6 @@ struct answer_draft {
     struct slice note; /* what makes it less than it seems; may be empty */
     bool is_conflict;
     bool has_computed;    /* It answers several questions, and not all of them by quotes. */
-    bool is_verbatim;     /* Its step knows that other words would spoil it. */
     bool is_unverifiable; /* What a language model writes in its place is not verified either. */
 };
 
@@ -38,8 +37,6 @@ size_t answer_draft_add(struct answer_draft *d, const struct passage *p, struct 
 bool answer_draft_answers(const struct answer_draft *d);
 /* Tells whether it has nothing but quotes that the small models have chosen. */
 bool answer_draft_is_quoted(const struct answer_draft *d);
-/* Tells whether no language model may put it into other words. */
-bool answer_draft_is_verbatim(const struct answer_draft *d);
 /* Describes the quote of a sentence that cites one of its passages. */
 struct quote_form answer_draft_form(const struct answer_draft *d, const struct answer_sentence *s);
 /* Adds a text to its note, unless that has it. SHOAL_ENOMEM. */

@@ -106,6 +106,19 @@ void prompt_put_source(const struct passage *p, size_t number, struct slice text
     (void)buf_append_str(out, "\n\n");
 }
 
+bool prompt_take_source(struct slice *text, struct slice *out)
+{
+    const char *end = text->len == 0 ? NULL : memmem(text->data, text->len, "\n\n", 2);
+    if (end == NULL) {
+        return false;
+    }
+    const struct slice source = slice_make(text->data, (size_t)(end - text->data));
+    const char *blank = memchr(source.data, ' ', source.len);
+    *out = line_from(source, blank == NULL ? 0 : (size_t)(blank + 1 - source.data));
+    *text = line_from(*text, source.len + 2);
+    return true;
+}
+
 /* Returns the eighths of a token that a byte takes. An ideograph of three bytes has nine. */
 static uint64_t eighths_of(char c)
 {

@@ -10,9 +10,9 @@
 #include "base/buf.h"
 #include "rag/retrieve/passages.h"
 
-/* A small model may write so many tokens, and each question reserves them. */
+/* Each question reserves so many tokens, which a short answer has. */
 #define PROMPT_ANSWER_TOKENS_DEFAULT 96
-/* This leaves any other model without tools room for a list or for code. */
+/* This leaves a model without tools room for a list or for code. */
 #define PROMPT_WRITER_TOKENS_DEFAULT 512
 
 #define PROMPT_REFUSAL "The documents do not say."
@@ -36,6 +36,8 @@ void prompt_put_instructions(struct slice instructions, struct buf *out);
 /* Appends a header such as "[1] notes.md > Backups", and the indented text. Only the last heading
  * is named, since each token of a header is lost to the passages. */
 void prompt_put_source(const struct passage *p, size_t number, struct slice text, struct buf *out);
+/* Takes the first of such sources off a text, without its number. Returns false at the end. */
+bool prompt_take_source(struct slice *text, struct slice *out);
 /* Appends the question, and the form that its answer must have. */
 void prompt_put_question(struct slice question, enum prompt_form form, struct buf *out);
 

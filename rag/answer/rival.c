@@ -153,7 +153,7 @@ static enum shoal_err draft_conflict(const struct candidates *all, struct answer
         said.quotes[i].heading = said.quotes[i].passage->document;
     }
     const enum shoal_err rc = candidate_draft(&said, all->found, all->ctx->arena, out);
-    out->is_conflict = out->is_verbatim = answer_draft_answers(out);
+    out->is_conflict = answer_draft_answers(out);
     out->is_unverifiable = true;
     out->note = SLICE_LIT("(The documents differ on this.)");
     return rc;

@@ -171,7 +171,6 @@ static enum shoal_err end_quote(struct section_quote *q, struct arena *arena)
     const enum shoal_err rc = buf_keep(&q->text, arena, &d->text);
     d->text.len = d->sentences_len > 0 ? d->text.len : 0;
     d->step = ANSWER_STEP_POINTS;
-    d->is_verbatim = true;
     return rc == SHOAL_OK && q->is_cut
                ? answer_draft_note(d, SLICE_LIT("(The document has more than is quoted here.)"),
                                    arena)

@@ -199,7 +199,7 @@ static enum shoal_err judge(const struct verify_request *r, const struct checked
         }
         contradiction = fminf(contradiction, out->contradiction);
     }
-    out->contradiction = r->is_trusted ? contradiction : out->contradiction;
+    out->contradiction = contradiction;
     return rc;
 }
 
@@ -262,13 +262,11 @@ static enum shoal_err weigh(const struct verify_request *r, const struct checked
         verdict.entailment = 1;
     }
     bool is_copy = false;
-    if (rc == SHOAL_OK && r->is_trusted && out->is_judged &&
+    if (rc == SHOAL_OK && out->is_judged &&
         verdict.contradiction < calibration.support.strict.contradicted_min) {
         rc = is_near_copy(c, r->ctx->arena, &is_copy);
     }
     verdict.entailment = fmaxf(verdict.entailment, is_copy ? calibration.support.entailed_min : 0);
-    const struct sentence_limits *limits = r->is_trusted ? &calibration.support.trusted
-                                                         : &calibration.support.strict;
     const bool is_entailed = verdict.entailment >= calibration.support.entailed_min &&
                              c->origin >= ORIGIN_PREMISE &&
                              (!p->has_wrong_row || c->calculation.len > 0);
@@ -277,9 +275,10 @@ static enum shoal_err weigh(const struct verify_request *r, const struct checked
     if (is_entailed) {
         out->finding = FINDING_ENTAILED;
         out->support = is_guessed(c) ? calibration.support.entailed_min : out->support;
-    } else if (verdict.contradiction >= limits->contradicted_min) {
+    } else if (verdict.contradiction >= calibration.support.trusted.contradicted_min) {
         out->finding = FINDING_CONTRADICTED;
-    } else if (c->origin > ORIGIN_NONE && (is_translated || overlap >= limits->overlap_min)) {
+    } else if (c->origin > ORIGIN_NONE &&
+               (is_translated || overlap >= calibration.support.trusted.overlap_min)) {
         out->finding = FINDING_PLAUSIBLE;
     }
     return rc;
@@ -306,7 +305,7 @@ enum shoal_err verify_sentence(const struct verify_request *r, struct verificati
     const bool lacks_name = p->lacks_code ||
                             (p->lacks_name && english_is(c.text) && english_is(p->text));
     /* A new number contradicts a premise only if that has too few to calculate it from. */
-    const bool may_contradict = c.origin == ORIGIN_NONE && r->is_trusted && p->near.len == 1;
+    const bool may_contradict = c.origin == ORIGIN_NONE && p->near.len == 1;
     return !lacks_name && (c.origin > ORIGIN_NONE || may_contradict) ? weigh(r, &c, out, why)
                                                                      : SHOAL_OK;
 }

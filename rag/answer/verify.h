@@ -5,8 +5,8 @@
  * of its premise (premise.h), and against the whole premise with the calculations. That model knows
  * only English. Without its word a sentence is entailed only as a copy. It is plausible if the
  * premise has most of its words, or if it cites and translates them into the language of the
- * question. The model finds contradictions in right sentences too, so a trusted sentence counts as
- * contradicted only if it is so both times. It also misses near copies, so a trusted sentence whose
+ * question. The model finds contradictions in right sentences too, so a sentence counts as
+ * contradicted only if it is so both times. It also misses near copies, so a sentence whose
  * words the premise has is entailed unless the model objects.
  *
  * Threads: any; blocks. Everything lies in ctx->arena. */
@@ -36,7 +36,6 @@ struct verify_request {
     const struct passage *passages; /* as the sentence numbers them; at least one */
     size_t passages_len;
     struct slice sentence;        /* It may cite, as in "It opens at six [2]." */
-    bool is_trusted;              /* Its model is assumed to err less than the entailment model. */
     struct verify_memory *memory; /* NULL: the sentence stands alone */
 };
 

@@ -15,13 +15,6 @@
 
 #define ANSWER_BYTES_MAX (1u << 20)
 
-/* Language models are told apart by their exam, or else by their size. */
-enum writer_class {
-    WRITER_SMALL,   /* It is stopped at the first sentence that fails the check. */
-    WRITER_LARGE,   /* Its sentences are marked. */
-    WRITER_TRUSTED, /* It also has tools and a long prompt, and can outdo the draft's confidence. */
-};
-
 /* What the user's message wants (claim.h). */
 struct message_intent {
     bool is_read, has_embedder;
@@ -40,7 +33,7 @@ struct answer_run {
     bool stopped; /* The listener has gone, and gets no more events. */
     bool is_held; /* What is said may still be taken back, so the listener does not get it yet. */
     struct answer *out;
-    struct slice question;     /* as it was understood */
+    struct slice question; /* as it was understood */
     struct earlier_questions earlier;
     struct answer_draft draft; /* the best so far; its passages are set once ask_steps.c is done */
     const struct passages *hits; /* of the search for that draft, in their own order */
@@ -100,15 +93,20 @@ SHOAL_MUST_CHECK enum shoal_err answer__draft(struct answer_run *a, struct slice
 /* Does that for each question of the request's message, and leaves one draft for all. */
 SHOAL_MUST_CHECK enum shoal_err answer__draft_each(struct answer_run *a, struct errbuf *why);
 
-/* Sets a->writer to the generator that the effort allows, and returns whether there is one. */
+/* Sets a->writer to the generator that the effort allows, and returns whether there is one that
+ * writes answers. */
 bool answer__choose_writer(struct answer_run *a);
+/* Tells whether that one is still being fetched. */
+bool answer__awaits_writer(const struct answer_run *a);
 /* Fills a->plan with that generator, or with the targets of its alias. */
 SHOAL_MUST_CHECK enum shoal_err answer__plan_writers(struct answer_run *a, struct errbuf *why);
-enum writer_class answer__class_of(const struct served_model *model);
-/* Returns the class of the model whose turn it is in that plan. */
-enum writer_class answer__writer_class(const struct answer_run *a);
-/* Tells whether the generator, or any target of its alias, is trusted. */
-bool answer__has_trusted_writer(struct answer_run *a);
+/* A trusted model has tools and a long prompt, and can outdo the draft's confidence. */
+static inline bool answer__is_trusted(const struct served_model *model)
+{
+    return served_model_way(model) == MODEL_WAY_TOOLS;
+}
+/* Tells that of the model whose turn it is in the plan. */
+bool answer__trusts_target(const struct answer_run *a);
 /* Makes the plan, and calls answer__write until an answer has the confidence that it demands. */
 SHOAL_MUST_CHECK enum shoal_err answer__write_in_turn(struct answer_run *a, struct errbuf *why);
 /* Has that model answer from the draft's passages, and says what these bear out. If it says

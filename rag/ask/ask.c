@@ -80,7 +80,11 @@ static enum shoal_err say_draft(struct answer_run *a)
             return answer__say(a, SLICE_LIT("The language model's reply was withheld, since the "
                                             "check could not confirm it in the documents."));
         }
-        if (a->model_trouble.code != SHOAL_OK || a->text_trouble.code != SHOAL_OK) {
+        /* A model that nobody has asked for leaves the passages to speak. A note says why. */
+        const bool is_demanded = a->request->effort == ASK_EFFORT_THOROUGH ||
+                                 a->writer.provider[0] != '\0';
+        if (is_demanded && out->is_writing &&
+            (a->model_trouble.code != SHOAL_OK || a->text_trouble.code != SHOAL_OK)) {
             return answer__say(
                 a, SLICE_LIT("There is no answer, since the language model has failed."));
         }
@@ -105,21 +109,9 @@ static bool is_short_fact(const struct answer_run *a)
            english_is(a->question) == english_is(d->text);
 }
 
-/* A hit that the small models have found an answer in is relevant, whatever its score. */
-static bool has_relevant_hit(const struct answer_run *a)
-{
-    bool has = answer_draft_answers(&a->draft);
-    for (size_t i = 0; i < a->hits->len; i++) {
-        has |= a->hits->list[i].relevance >= calibration.writing.relevance_min;
-    }
-    return has;
-}
-
-/* A verified short fact or calculation spares a model the call. But a rule is as sure of a question
- * that it has misread. So a model with tools, which can do better, is spared only a fact whose
- * quote has the question's words: an income is no margin. Only such a model is asked without a
- * relevant hit, since it can search further. A message that is long or asks for no fact needs none.
- */
+/* A verified quote or calculation leads, and otherwise the model writes. But a rule is as sure of a
+ * question that it has misread. So a model with tools, which can do better, is spared only a short
+ * fact whose quote has the question's words: an income is no margin. */
 static enum shoal_err decide_on_writing(struct answer_run *a, struct errbuf *why)
 {
     const struct answer_draft *d = &a->draft;
@@ -128,32 +120,15 @@ static enum shoal_err decide_on_writing(struct answer_run *a, struct errbuf *why
     if (!a->has_writer || (d->passages->len == 0 && !answer_draft_answers(d))) {
         return SHOAL_OK;
     }
-    const bool is_long = r->question.len > ASK_QUESTION_MAX;
-    const bool is_enough = d->confidence >= calibration.fitted.verified_min && !is_long &&
-                           r->effort != ASK_EFFORT_THOROUGH && r->instructions.len == 0;
-    const bool is_fact = is_enough && is_short_fact(a);
-    const enum writer_class writer = answer__class_of(&a->writer);
+    const bool leads = d->confidence >= calibration.fitted.verified_min &&
+                       r->effort == ASK_EFFORT_AUTO && r->instructions.len == 0 &&
+                       r->question.len <= ASK_QUESTION_MAX;
     TRY(verify_has_words(d->text, a->question, a->ctx->arena, &is_literal));
-    TRY(writer == WRITER_SMALL ? SHOAL_OK : claim_read_message(a, why));
-    a->out->is_writing = true;
-    if (writer != WRITER_SMALL && !has_relevant_hit(a) && (is_long || a->message.is_free)) {
-        a->way_min = MODEL_WAY_PASSAGES;
-    } else if (r->effort == ASK_EFFORT_AUTO && !has_relevant_hit(a)) {
-        a->way_min = MODEL_WAY_TOOLS;
-        a->out->is_writing = answer__has_trusted_writer(a);
-        (void)answer__trace(a, ANSWER_STEP_RETRIEVE,
-                            "no hit has a relevance of %.2f, so only a model with tools may write",
-                            (double)calibration.writing.relevance_min);
-    } else if (is_fact ||
-               (is_enough && (d->step == ANSWER_STEP_COMPUTE || d->step == ANSWER_STEP_FILES))) {
-        a->way_min = MODEL_WAY_TOOLS;
-        a->out->is_writing = writer == WRITER_TRUSTED &&
-                             !(is_fact && is_literal && r->history_len == 0);
-    } else if (is_enough || d->passages->len == 0 || answer_draft_is_verbatim(d)) {
-        a->way_min = MODEL_WAY_PASSAGES;
-        a->out->is_writing = writer != WRITER_SMALL;
-    }
-    return SHOAL_OK;
+    const bool is_plain_fact = is_literal && r->history_len == 0 && is_short_fact(a);
+    a->way_min = leads ? MODEL_WAY_TOOLS : MODEL_WAY_PASSAGES;
+    a->out->is_writing = !leads || (answer__is_trusted(&a->writer) && !is_plain_fact);
+    a->out->awaits_model = a->out->is_writing && answer__awaits_writer(a);
+    return a->out->is_writing ? claim_read_message(a, why) : SHOAL_OK;
 }
 
 static enum shoal_err say_answer(struct answer_run *a, struct errbuf *why)

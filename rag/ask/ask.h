@@ -12,7 +12,7 @@
  * through the steps up to "read" by itself.
  *
  * Each step that can answer makes a draft with a confidence. A language model is asked if the
- * effort allows it, unless the draft is a verified short fact or calculation. Below a confidence
+ * effort allows it, unless the draft is a verified quote or calculation. Below a confidence
  * (rag/calibration.h) the answer abstains. The best hits are its sources in any case.
  *
  * Threads: any; ask_run blocks until the answer has ended. */
@@ -35,9 +35,9 @@
     "(The instructions were not followed, since this is taken from the documents.)"
 
 enum ask_effort {
-    ASK_EFFORT_AUTO,     /* A large default generator writes unless an answer is verified. */
+    ASK_EFFORT_AUTO,     /* The default generator writes unless a draft is verified. */
     ASK_EFFORT_QUICK,    /* No generator is asked. */
-    ASK_EFFORT_THOROUGH, /* The largest generator writes every answer that is prose. */
+    ASK_EFFORT_THOROUGH, /* The largest generator writes, and none of it is withheld. */
 };
 
 /* A marked text has its citations, marks and notes in it. The service resolves the default. */

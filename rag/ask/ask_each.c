@@ -122,7 +122,6 @@ static enum shoal_err add_draft(struct joined_draft *j, const struct answer_run 
         return SHOAL_OK;
     }
     put_draft(j, d);
-    to->is_verbatim |= answer_draft_is_verbatim(d);
     to->has_computed |= !answer_draft_is_quoted(d);
     to->is_conflict |= d->is_conflict;
     to->is_unverifiable |= d->is_unverifiable;

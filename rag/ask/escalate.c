@@ -140,9 +140,6 @@ enum shoal_err answer__write_in_turn(struct answer_run *a, struct errbuf *why)
 {
     a->plan = arena_alloc(a->ctx->arena, sizeof(*a->plan));
     enum shoal_err rc = a->plan == NULL ? SHOAL_ENOMEM : answer__plan_writers(a, why);
-    if (rc == SHOAL_OK && a->way_min > a->plan->way_min) {
-        a->plan->way_min = a->way_min;
-    }
     if (rc != SHOAL_OK || a->plan->alias[0] == '\0') {
         return rc != SHOAL_OK ? rc : answer__write(a, why);
     }

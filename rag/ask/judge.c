@@ -20,7 +20,6 @@ static struct verify_request request_for(struct judge *c, struct slice sentence)
                                     .passages = a->draft.passages->list,
                                     .passages_len = c->passages_len,
                                     .sentence = sentence,
-                                    .is_trusted = c->writer != WRITER_SMALL,
                                     .memory = &c->memory };
 }
 
@@ -35,11 +34,9 @@ static struct slice unjudged(const struct judge *c)
 static enum shoal_err take_refusal(struct judge *c, struct slice sentence)
 {
     struct answer_run *a = c->run;
-    const float verified = calibration.fitted.verified_min;
     c->is_over = true;
     if (!(c->is_yes_no && answer__opening_of(sentence) != NULL)) {
-        a->draft_min = c->writer != WRITER_SMALL ? verified
-                                                 : (calibration.fitted.answer_min + verified) / 2;
+        a->draft_min = calibration.fitted.verified_min;
     }
     if (line_begins(sentence, PROMPT_REFUSAL)) {
         return SHOAL_OK;
@@ -51,12 +48,19 @@ static enum shoal_err take_refusal(struct judge *c, struct slice sentence)
     return buf_keep(&note, a->ctx->arena, &a->check_note);
 }
 
-/* A small model pushes a draft aside that would do only if it is confirmed. */
-static bool passes_strictly(const struct answer_run *a, const struct verification *v)
+static bool is_strict(const struct judge *c)
 {
-    const bool must_be_entailed = v->is_judged && a->text.len == 0 &&
-                                  answer_draft_answers(&a->draft);
-    return v->finding >= (must_be_entailed ? FINDING_ENTAILED : FINDING_PLAUSIBLE);
+    return !c->is_trusted && c->run->request->effort == ASK_EFFORT_AUTO && !c->run->is_json;
+}
+
+/* Leaves out the rest of the reply, and takes back what is held. */
+static void withhold(struct judge *c)
+{
+    struct answer_run *a = c->run;
+    if (a->is_held) {
+        a->text.len = a->out->sentences_len = 0;
+    }
+    c->is_over = a->has_left_out = true;
 }
 
 static bool ends_with_refusal(struct slice text)
@@ -72,9 +76,7 @@ static enum shoal_err check_sentence(struct judge *c, const struct verify_reques
 {
     struct answer_run *a = c->run;
     TRY(marking_check(&c->above, r, v, c->why));
-    if (c->writer != WRITER_SMALL) {
-        TRY(claim_decide(a, r, v, is_claim, c->why));
-    }
+    TRY(claim_decide(a, r, v, is_claim, c->why));
     const bool may_be = prompt_has_refusal(r->sentence) || ((a->text.len == 0 || a->has_several) &&
                                                             (*is_claim || a->message.logit > 0));
     return may_be && !a->is_json && v->support <= calibration.support.entailed_min
@@ -88,13 +90,12 @@ static enum shoal_err judge_sentence(struct judge *c, struct slice spaced, struc
 {
     struct answer_run *a = c->run;
     const struct verify_request r = request_for(c, line_trim(spaced));
-    const bool is_strict = c->writer == WRITER_SMALL;
     const bool is_first = a->text.len == 0;
     struct verification v = { .is_unchecked = true };
     bool is_claim = true;
     bool is_refusal = false;
     spaced = a->text.len == 0 ? r.sentence : spaced;
-    enum shoal_err rc = is_strict ? SHOAL_OK : marking_advance(&c->above, &r, behind, &is_claim);
+    enum shoal_err rc = marking_advance(&c->above, &r, behind, &is_claim);
     if (rc != SHOAL_OK || !is_claim) {
         return rc == SHOAL_OK ? answer__say_between(a, spaced, c->passages_len) : rc;
     }
@@ -103,12 +104,12 @@ static enum shoal_err judge_sentence(struct judge *c, struct slice spaced, struc
     }
     /* Models explain a refusal at length, before or behind it. So a reply that begins without
      * support waits for its end. */
-    const bool may_refuse = is_first && !a->has_several && c->writer == WRITER_LARGE &&
+    const bool may_refuse = is_first && !a->has_several && !c->is_trusted &&
                             (is_refusal || (v.finding != FINDING_ENTAILED && !v.is_unchecked &&
                                             (is_claim || a->message.logit > 0)));
-    if ((is_refusal && is_first && (is_strict || behind.len == 0)) ||
+    if ((is_refusal && is_first && behind.len == 0) ||
         (may_refuse && (ends_with_refusal(r.sentence) || (at_end && ends_with_refusal(behind))))) {
-        return take_refusal(c, at_end && !is_strict ? line_trim(unjudged(c)) : r.sentence);
+        return take_refusal(c, at_end ? line_trim(unjudged(c)) : r.sentence);
     }
     a->lacks_some |= is_refusal && a->has_several;
     v = is_refusal ? (struct verification){ .is_unchecked = true } : v;
@@ -120,13 +121,10 @@ static enum shoal_err judge_sentence(struct judge *c, struct slice spaced, struc
         c->has_talk = true;
         return answer__say(a, spaced);
     }
-    if (a->is_held && v.finding == FINDING_CONTRADICTED && !a->is_json) {
-        a->text.len = a->out->sentences_len = 0;
-        c->is_over = a->has_left_out = true;
-        return SHOAL_OK;
-    }
-    if (is_strict && !passes_strictly(a, &v)) {
-        c->is_over = a->has_left_out = true;
+    const bool is_told_gap = is_refusal && a->has_several;
+    if ((a->is_held && v.finding == FINDING_CONTRADICTED && !a->is_json) ||
+        (is_strict(c) && !marking_supports(&v) && !is_told_gap)) {
+        withhold(c);
         return SHOAL_OK;
     }
     if (v.finding == FINDING_ENTAILED || v.is_unchecked) {
@@ -138,8 +136,7 @@ static enum shoal_err judge_sentence(struct judge *c, struct slice spaced, struc
 static bool may_be_json(const struct judge *c, struct slice text)
 {
     const bool cites = line_begins(text, "[") && line_has_only(line_from(text, 1), "0123456789]");
-    return c->judged == 0 && c->writer != WRITER_SMALL && !cites &&
-           (line_begins(text, "{") || line_begins(text, "["));
+    return c->judged == 0 && !cites && (line_begins(text, "{") || line_begins(text, "["));
 }
 
 /* Takes the sentences that are complete. JSON is judged as a whole. */
@@ -192,7 +189,10 @@ void judge_release(struct judge *c)
 
 enum shoal_err judge_feed(struct judge *c, struct slice piece)
 {
-    c->writer = c->written.len == 0 ? answer__writer_class(c->run) : c->writer;
+    if (c->written.len == 0) {
+        c->is_trusted = answer__trusts_target(c->run);
+        c->run->is_held |= is_strict(c) && !c->run->message.is_free;
+    }
     const enum shoal_err rc = buf_append_slice(&c->written, piece);
     return rc == SHOAL_OK ? judge_written(c, false) : rc;
 }
@@ -234,6 +234,9 @@ enum shoal_err judge_conclude(struct judge *c, bool *passes)
 {
     struct answer_run *a = c->run;
     const struct slice written = line_trim(buf_slice(&c->written));
+    if (is_strict(c) && !a->message.is_free && a->text.len > 0 && a->out->sentences_len == 0) {
+        withhold(c);
+    }
     const bool is_all_layout = a->text.len > 0 && a->out->sentences_len == 0 && !c->has_talk;
     enum shoal_err rc = is_all_layout ? marking_add(a, 0, a->text.len,
                                                     &(struct verification){ .is_unchecked = true })

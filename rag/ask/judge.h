@@ -1,8 +1,9 @@
 /* Judge: checks what a language model writes while it is streamed, and adds it to the answer.
  *
- * Each sentence is said as it was written, with its citation or mark (marking.h). Only a small
- * model is stopped at the first sentence that fails. What any other writes gets neither unless it
- * is a claim (claim.h), and a reply that is JSON stays bare.
+ * Each claim (claim.h) is said as it was written, with its citation or mark (marking.h). Other text
+ * gets neither, and a reply that is JSON stays bare. Under the effort "auto" the check is strict
+ * with a model that is not trusted: that is stopped at the first claim without support, and what it
+ * writes to a question is held back until one has support.
  *
  * A reply that is contradicted before any of it is confirmed loses to a draft that answers. So
  * beside such a draft, the reply is held back until a sentence is confirmed or cannot be checked.
@@ -22,7 +23,7 @@ struct judge {
     struct buf written;
 
     /* The rest is private. */
-    enum writer_class writer; /* of the model that has sent the first piece */
+    bool is_trusted; /* the model that has sent the first piece */
     bool is_yes_no;
     bool has_talk;   /* It has a sentence that is no claim. */
     bool is_waiting; /* Later text may calculate a number, or confirm a refusal. */

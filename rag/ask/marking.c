@@ -248,6 +248,11 @@ static enum sentence_mark mark_of(const struct verification *v)
     return v->finding == FINDING_CONTRADICTED ? MARK_CONTRADICTED : MARK_UNSUPPORTED;
 }
 
+bool marking_supports(const struct verification *v)
+{
+    return mark_of(v) < MARK_UNSUPPORTED;
+}
+
 enum shoal_err marking_add(struct answer_run *a, size_t begin, size_t end,
                            const struct verification *v)
 {
@@ -276,8 +281,7 @@ enum shoal_err marking_add(struct answer_run *a, size_t begin, size_t end,
 /* Returns the passage that the check cites for a sentence, beside those that it cites itself. */
 static uint64_t added_citation(const struct verification *v, uint64_t cited)
 {
-    const bool adds = mark_of(v) < MARK_UNSUPPORTED ||
-                      (cited == 0 && v->finding != FINDING_INVENTED);
+    const bool adds = marking_supports(v) || (cited == 0 && v->finding != FINDING_INVENTED);
     return adds ? (UINT64_C(1) << v->passage) & ~cited : 0;
 }
 

@@ -30,6 +30,8 @@ SHOAL_MUST_CHECK enum shoal_err marking_advance(struct marking_context *c,
 SHOAL_MUST_CHECK enum shoal_err marking_check(const struct marking_context *c,
                                               const struct verify_request *r,
                                               struct verification *out, struct errbuf *why);
+/* Tells whether the sentence gets a citation, and no mark of doubt. */
+bool marking_supports(const struct verification *v);
 /* Adds r->sentence to the answer, with the blanks before it. Unless the answer is bare, its
  * citation or mark follows. */
 SHOAL_MUST_CHECK enum shoal_err marking_say(struct answer_run *a, const struct verify_request *r,

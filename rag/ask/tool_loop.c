@@ -21,18 +21,16 @@
 #define HIT_TOKENS_MAX 4000 /* and hits are not widened beyond this mean. */
 #define HITS_DEFAULT_MAX 40 /* The other numbers of sources are left to the tools. */
 #define RERANKED_HITS 8
-#define FEW_HIT_TOKENS 200 /* For a small model, hits are not widened beyond this mean. */
 #define HISTORY_MESSAGES_MAX 100
 #define ROUND_CALLS_MAX 12
 
 static const struct effort_bounds {
     uint32_t rounds, calls;
     uint64_t read_s;
-    uint64_t tokens[WRITER_TRUSTED + 1]; /* of the first sources, for each class of writer */
-    uint64_t few_hits;                   /* A small model loses its way in more. */
+    uint64_t tokens, trusted_tokens; /* of the first sources */
 } bounds_by_effort[] = {
-    [ASK_EFFORT_AUTO] = { 4, 8, 10, { 1500, 2000, 16000 }, 3 },
-    [ASK_EFFORT_THOROUGH] = { 8, 20, 60, { 3000, 4000, 48000 }, 5 },
+    [ASK_EFFORT_AUTO] = { 4, 8, 10, 2000, 16000 },
+    [ASK_EFFORT_THOROUGH] = { 8, 20, 60, 4000, 48000 },
 };
 
 /* --- room ------------------------------------------------------------------------------------- */
@@ -192,6 +190,30 @@ static enum shoal_err add_draft(struct tool_loop *l)
     return sources_add_text(&l->sources, p, d->confidence < calibration.fitted.verified_min);
 }
 
+/* Gives the request its other form. The last message begins with so many bytes of sources. */
+static enum shoal_err offer_documents(struct tool_loop *l, size_t sources_len)
+{
+    const struct ask_request *r = l->run->request;
+    struct arena *arena = l->run->ctx->arena;
+    const size_t len = l->chat->messages_len - 1; /* without the system's */
+    struct chat_message *messages = arena_array(arena, len, sizeof(*messages));
+    struct slice *documents = arena_array(arena, PASSAGES_MAX, sizeof(*documents));
+    TRY_ALLOC(messages);
+    TRY_ALLOC(documents);
+    memcpy(messages, l->messages + 1, len * sizeof(*messages));
+    struct slice rest = slice_make(messages[len - 1].content.data, sources_len);
+    size_t count = 0;
+    while (count < PASSAGES_MAX && prompt_take_source(&rest, &documents[count])) {
+        count++;
+    }
+    l->chat->grounded = (struct grounded_chat){ documents, count, messages, len,
+                                                .is_short = r->instructions.len == 0 };
+    struct buf text = buf_make(GENERATOR_PROMPT_BYTES_MAX);
+    (void)buf_append_slice(&text, r->question);
+    prompt_put_instructions(r->instructions, &text);
+    return buf_keep(&text, arena, &messages[len - 1].content);
+}
+
 /* A limit that the request gives counts for more than the time that reading takes. */
 static enum shoal_err append_question(struct tool_loop *l, uint64_t room)
 {
@@ -199,10 +221,8 @@ static enum shoal_err append_question(struct tool_loop *l, uint64_t room)
     const struct ask_request *r = a->request;
     struct context_text *s = &l->sources.context;
     const uint64_t portion = min_u64(l->portion, room);
-    const size_t few = max_u64(bounds_by_effort[r->effort].few_hits, a->draft.cited_len + 1);
-    const size_t usual = l->writer == WRITER_SMALL   ? few
-                         : l->writer == WRITER_LARGE ? CONTEXT_HITS_FIRST
-                                                     : max_u64(r->limit, portion / HIT_TOKENS);
+    const size_t usual = l->is_trusted ? max_u64(r->limit, portion / HIT_TOKENS)
+                                       : CONTEXT_HITS_FIRST;
     const size_t wanted = r->has_limit ? r->limit : min_u64(usual, HITS_DEFAULT_MAX);
     struct passages *hits = arena_alloc(a->ctx->arena, sizeof(*hits));
     enum shoal_err rc = hits == NULL ? SHOAL_ENOMEM : find_hits(a, wanted, hits, s->why);
@@ -212,9 +232,8 @@ static enum shoal_err append_question(struct tool_loop *l, uint64_t room)
     s->passages = *hits;
     s->passages.len = 0;
     s->tokens_max = r->has_limit ? room : portion;
-    rc = sources_add_hits(
-        &l->sources, hits->list, hits->len,
-        min_u64(portion, wanted * (l->writer == WRITER_SMALL ? FEW_HIT_TOKENS : HIT_TOKENS_MAX)));
+    rc = sources_add_hits(&l->sources, hits->list, hits->len,
+                          min_u64(portion, wanted * HIT_TOKENS_MAX));
     a->unread = r->has_limit ? s->left_out : 0;
     if (rc != SHOAL_OK || add_draft(l) != SHOAL_OK) {
         return rc != SHOAL_OK ? rc : SHOAL_ENOMEM;
@@ -223,9 +242,12 @@ static enum shoal_err append_question(struct tool_loop *l, uint64_t room)
         return err_set(s->why, SHOAL_EUNAVAILABLE, "there is no passage for it to read");
     }
     const enum prompt_form form = a->has_several ? PROMPT_SEVERAL : PROMPT_ONE;
-    const bool is_free = l->writer != WRITER_SMALL && a->message.is_free;
-    prompt_put_question(r->question, is_free ? PROMPT_FREE : form, s->out);
+    const size_t sources_len = s->out->len;
+    prompt_put_question(r->question, a->message.is_free ? PROMPT_FREE : form, s->out);
     rc = append_text(l, (struct chat_message){ .role = SLICE_LIT("user") }, s->out);
+    if (rc == SHOAL_OK && !l->is_trusted && !a->message.is_free) {
+        rc = offer_documents(l, sources_len);
+    }
     (void)answer__trace(
         a, ANSWER_STEP_RETRIEVE,
         "%zu hits became %zu passages, and %zu found no room; the prompt has about %" PRIu64
@@ -238,7 +260,7 @@ static enum shoal_err append_instructions(struct tool_loop *l)
 {
     const struct ask_request *r = l->run->request;
     struct chat_tools *tools = &l->chat->tools;
-    if (l->writer == WRITER_TRUSTED && !l->lacks_tools && l->context >= CONTEXT_FOR_TOOLS_MIN &&
+    if (l->is_trusted && !l->lacks_tools && l->context >= CONTEXT_FOR_TOOLS_MIN &&
         r->toolbox.list(r->toolbox.arg, tools) != SHOAL_OK) {
         return SHOAL_ENOMEM;
     }
@@ -262,13 +284,10 @@ enum shoal_err tool_loop_begin(struct tool_loop *l, struct errbuf *why)
     if (l->context == 0) {
         l->context = a->writer.context > 0 ? a->writer.context : CONTEXT_UNKNOWN;
     }
-    l->writer = answer__class_of(&a->writer);
-    const bool is_terse = l->writer == WRITER_SMALL && a->writer.provider[0] == '\0';
-    l->portion = max_u64(PORTION_MIN,
-                         min_u64(bounds->tokens[l->writer], readable_tokens(a, bounds->read_s)));
-    const uint64_t usual = is_terse                      ? PROMPT_ANSWER_TOKENS_DEFAULT
-                           : l->writer != WRITER_TRUSTED ? PROMPT_WRITER_TOKENS_DEFAULT
-                                                         : ANSWER_TOKENS_DEFAULT;
+    l->is_trusted = answer__is_trusted(&a->writer);
+    const uint64_t most = l->is_trusted ? bounds->trusted_tokens : bounds->tokens;
+    l->portion = max_u64(PORTION_MIN, min_u64(most, readable_tokens(a, bounds->read_s)));
+    const uint64_t usual = l->is_trusted ? ANSWER_TOKENS_DEFAULT : PROMPT_WRITER_TOKENS_DEFAULT;
     l->answer_tokens = (uint32_t)(r->max_tokens > 0
                                       ? min_u64(r->max_tokens, l->context / 2)
                                       : min_u64(min_u64(usual, l->context / 4), r->tokens_allowed));

@@ -6,6 +6,9 @@
  *     user              the first sources (sources.h), and the question
  *     assistant, tool   for each round its calls, and the sources that they have found
  *
+ * A model without tools whose template lays out documents gets the sources as such, under its own
+ * instruction, since it was trained on that form.
+ *
  * A round only appends, so a cache of prompts has all that came before. The model is told to answer
  * when the rounds, its context, the time or the caller's budget are nearly used up.
  *
@@ -28,7 +31,7 @@ struct tool_loop {
     uint64_t tokens;  /* of the messages and the tools */
     uint64_t portion; /* the tokens that the model reads in a bearable time */
     uint32_t answer_tokens;
-    enum writer_class writer;
+    bool is_trusted;
     uint32_t rounds, calls;
     bool is_closed; /* The model was told to answer. */
 };

@@ -11,8 +11,7 @@
 #include <inttypes.h>
 #include <string.h>
 
-/* A provider leaves this share of the time, but no more than so long, to give an answer without it.
- */
+/* A model that an answer can do without leaves this share of the time, but no more than so long. */
 #define SPARED_SHARE 4u
 #define SPARED_NS_MAX UINT64_C(5000000000)
 #define PREAMBLE_BYTES_MAX 400
@@ -243,7 +242,8 @@ static enum shoal_err generate(struct model_writing *w, const struct served_mode
     struct answer_run *a = w->run;
     struct query_context ctx = *a->ctx;
     const uint64_t begun_ns = answer__now_ns(a);
-    if (model->provider[0] != '\0' && begun_ns < ctx.deadline_ns) {
+    const bool is_optional = a->request->effort == ASK_EFFORT_AUTO;
+    if ((is_optional || model->provider[0] != '\0') && begun_ns < ctx.deadline_ns) {
         const uint64_t spared_ns = (ctx.deadline_ns - begun_ns) / SPARED_SHARE;
         ctx.deadline_ns -= spared_ns < SPARED_NS_MAX ? spared_ns : SPARED_NS_MAX;
     }
@@ -256,11 +256,9 @@ static enum shoal_err generate(struct model_writing *w, const struct served_mode
     }
     const bool is_unreached = model->provider[0] != '\0' &&
                               (rc == SHOAL_EUNAVAILABLE || rc == SHOAL_ETOOBIG);
-    /* A worker's failure is the request's, unless the draft would do, a model that nobody has
-     * demanded is too slow, or steps have been taken. */
+    /* A worker's failure is the request's only if its model was demanded and has taken no step. */
     const bool is_spared = rc != SHOAL_OK &&
-                           (a->way_min > MODEL_WAY_SENTENCE ||
-                            (rc == SHOAL_ETIMEOUT && a->request->effort == ASK_EFFORT_AUTO) ||
+                           (is_optional ||
                             (a->request->instructions.len > 0 && answer_draft_answers(&a->draft)) ||
                             (w->loop != NULL && w->loop->rounds > 0));
     if ((a->out->generation.is_at_provider || is_unreached || is_spared) && rc != SHOAL_ENOMEM &&
@@ -273,7 +271,15 @@ static enum shoal_err generate(struct model_writing *w, const struct served_mode
     return rc == SHOAL_OK ? judge_end(&w->check, false) : rc;
 }
 
-/* Makes the model's sources the answer's passages. Nothing checks that a query means what was
+/* Makes the model's sources the answer's passages. */
+static void show_context(struct answer_run *a, struct sources *s)
+{
+    s->context.passages.backlog = a->out->passages.backlog;
+    a->out->passages = s->context.passages;
+    a->out->has_new_passages = true;
+}
+
+/* Has the answer cite them. Nothing checks that a query means what was
  * asked, or that a conflict was rightly decided, so neither is verified. */
 static void adopt_sources(struct answer_run *a, struct sources *s)
 {
@@ -292,9 +298,7 @@ static void adopt_sources(struct answer_run *a, struct sources *s)
     if (is_doubtful && out->confidence > calibration_unverified_max()) {
         out->confidence = calibration_unverified_max();
     }
-    s->context.passages.backlog = out->passages.backlog;
-    out->passages = s->context.passages;
-    out->has_new_passages = true;
+    show_context(a, s);
 }
 
 enum shoal_err answer__write(struct answer_run *a, struct errbuf *why)
@@ -311,6 +315,9 @@ enum shoal_err answer__write(struct answer_run *a, struct errbuf *why)
         adopt_sources(a, &w.loop->sources);
     } else {
         a->draft.passages = w.found;
+    }
+    if (w.loop != NULL && !a->out->is_generated && a->draft.confidence < a->draft_min) {
+        show_context(a, &w.loop->sources);
     }
     buf_release(&w.reply);
     judge_release(&w.check);

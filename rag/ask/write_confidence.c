@@ -89,7 +89,7 @@ enum shoal_err answer__weigh_written(struct answer_run *a, struct trace_step *en
                           (is_read ? ranking_answers(checks.logit) : checks.cited->relevance);
     *passes = checks.is_supported && checked >= calibration.fitted.answer_min;
     const bool is_verifiable = checks.is_supported && checked >= calibration.fitted.verified_min;
-    if (is_read && answer__writer_class(a) == WRITER_TRUSTED) {
+    if (is_read && answer__trusts_target(a)) {
         rc = weigh_trusted(a, checks.cited, entry);
         /* The bound is not fitted. It lets an alias ask its next model. */
         a->out->confidence = fminf(a->out->confidence,

@@ -1,17 +1,16 @@
 /* Which language model writes an answer, and how far it is believed. */
 #include "models/routing/alias_chat.h"
 #include "rag/ask/answer_run.h"
+#include "slm/hub/pull.h"
 
 #include <string.h>
-
-#define WRITER_PARAMETERS_MIN UINT64_C(1800000000) /* Models that are called "2B" have so many. */
 
 /* The default generator is the operator's choice. Only one of the cluster's own takes its place. */
 static void take_best(const struct answer_run *a, struct served_model *best)
 {
     size_t len = 0;
     const struct served_model *list = answer__list_models(a, &len);
-    for (size_t i = 0; i < len && best->provider[0] == '\0'; i++) {
+    for (size_t i = 0; i < len; i++) {
         if (list[i].kind == MODEL_GENERATOR && list[i].provider[0] == '\0' &&
             served_model_has_file(&list[i]) && served_model_is_better(&list[i], best)) {
             *best = list[i];
@@ -19,62 +18,58 @@ static void take_best(const struct answer_run *a, struct served_model *best)
     }
 }
 
+/* While the default model is on its way, a small one serves chats in its place. */
+static void take_awaited(const struct answer_run *a, struct served_model *out)
+{
+    size_t len = 0;
+    const struct served_model *list = answer__list_models(a, &len);
+    for (size_t i = 0; i < len && served_model_way(out) == MODEL_WAY_NONE; i++) {
+        *out = list[i].is_awaited ? list[i] : *out;
+    }
+}
+
 bool answer__choose_writer(struct answer_run *a)
 {
+    const struct ask_request *r = a->request;
     struct served_model *out = &a->writer;
-    if (a->request->effort == ASK_EFFORT_QUICK ||
-        alias_plan_find(a->models, a->request->model, out, NULL) != SHOAL_OK) {
+    if (r->effort == ASK_EFFORT_QUICK ||
+        alias_plan_find(a->models, r->model, out, NULL) != SHOAL_OK) {
         return false;
     }
-    if (a->request->effort == ASK_EFFORT_AUTO) {
-        return served_model_way(out) >= MODEL_WAY_PASSAGES;
+    if (r->model.len == 0 && strcmp(out->name, MODEL_ALIAS_DEFAULT) != 0 &&
+        out->provider[0] == '\0') {
+        if (r->effort == ASK_EFFORT_THOROUGH) {
+            take_best(a, out);
+        }
+        take_awaited(a, out);
     }
-    if (a->request->model.len == 0 && strcmp(out->name, MODEL_ALIAS_DEFAULT) != 0) {
-        take_best(a, out);
+    const bool writes = served_model_way(out) != MODEL_WAY_NONE;
+    if (!writes && (r->effort == ASK_EFFORT_THOROUGH || r->model.len > 0)) {
+        (void)err_set(&a->text_trouble, SHOAL_EUNSUPPORTED, "%s has the answer mode `none`",
+                      out->name);
     }
-    return true;
+    return writes;
+}
+
+bool answer__awaits_writer(const struct answer_run *a)
+{
+    return a->writer.is_awaited && strcmp(a->writer.fetch, PULL_GIVEN_UP) != 0;
 }
 
 enum shoal_err answer__plan_writers(struct answer_run *a, struct errbuf *why)
 {
-    const bool is_thorough = a->request->effort == ASK_EFFORT_THOROUGH;
-    const char *name = is_thorough && a->writer.provider[0] == '\0' ? a->writer.name : "";
+    const bool is_chosen = a->request->effort == ASK_EFFORT_THOROUGH || a->writer.is_awaited;
+    const char *name = is_chosen && a->writer.provider[0] == '\0' ? a->writer.name : "";
     const struct slice model = a->request->model.len > 0 ? a->request->model : slice_from_str(name);
     const enum shoal_err rc = alias_plan_make(a->models, MODEL_GENERATOR, model, a->plan, why);
-    a->plan->way_min = is_thorough ? MODEL_WAY_SENTENCE : MODEL_WAY_PASSAGES;
+    a->plan->way_min = a->way_min;
     return rc;
 }
 
-enum writer_class answer__class_of(const struct served_model *model)
-{
-    const enum model_way way = served_model_way(model);
-    if (way != MODEL_WAY_PASSAGES) {
-        return way == MODEL_WAY_TOOLS ? WRITER_TRUSTED : WRITER_SMALL;
-    }
-    return model->is_checked || model->parameters >= WRITER_PARAMETERS_MIN ? WRITER_LARGE
-                                                                           : WRITER_SMALL;
-}
-
-enum writer_class answer__writer_class(const struct answer_run *a)
+bool answer__trusts_target(const struct answer_run *a)
 {
     struct served_model model;
     const struct slice name = slice_from_str(a->plan->targets[a->plan->at].model);
-    if (model_router_find(a->models, MODEL_GENERATOR, name, &model, NULL) != SHOAL_OK) {
-        return WRITER_SMALL;
-    }
-    return answer__class_of(&model);
-}
-
-bool answer__has_trusted_writer(struct answer_run *a)
-{
-    struct alias_plan plan;
-    bool has = answer__class_of(&a->writer) == WRITER_TRUSTED;
-    a->plan = &plan;
-    if (answer__plan_writers(a, NULL) == SHOAL_OK) {
-        for (; !has && plan.at < plan.len; plan.at++) {
-            has = answer__writer_class(a) == WRITER_TRUSTED;
-        }
-    }
-    a->plan = NULL;
-    return has;
+    return model_router_find(a->models, MODEL_GENERATOR, name, &model, NULL) == SHOAL_OK &&
+           answer__is_trusted(&model);
 }

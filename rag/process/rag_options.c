@@ -38,8 +38,15 @@ static const struct config_option models[] = {
       .value = "MODEL",
       .section = "Models",
       .help = "The language model that answers: ORG/NAME on huggingface.co, downloaded at the "
-              "first start; a model on this machine by its name; a GGUF file; or best, the best "
-              "one that this machine runs at reading speed." },
+              "first start; a model on this machine by its name; or a GGUF file." },
+    { .key = "writer",
+      .kind = CONFIG_STRING,
+      .fallback = "on",
+      .value = "on|off",
+      .section = "Models",
+      .help = "Whether Granite 3.3 2B is the default language model, which is downloaded at its "
+              "first use. That takes 4 GB of memory for models, and none of --model, --models and "
+              "--model-keys." },
     { .key = "provider",
       .kind = CONFIG_STRING,
       .repeats = true,

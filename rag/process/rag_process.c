@@ -24,6 +24,10 @@ static enum shoal_err list_models(const struct options *o, struct rag_process *r
     const char *model = config_string(o->config, "model");
     TRY_PREFIX(keys == NULL ? SHOAL_OK : trusted_keys_read(keys, &r->model_keys, why), why,
                "--model-keys");
+    const char *writer = config_string(o->config, "writer");
+    if (strcmp(writer, "on") != 0 && strcmp(writer, "off") != 0) {
+        return err_set(why, SHOAL_EINVAL, "--writer: must be on or off");
+    }
     TRY(calibration_load(dir, why));
     const enum shoal_err rc = (o->roles & MODEL_WORKER) != 0
                                   ? models_load(dir, model, &r->models, why)

@@ -4,7 +4,7 @@
 static const char *const passed[] = {
     "--model-threads",     "--model-idle",   "--model-context", "--model-slots", "--model-draft",
     "--prompt-cache",      "--model-memory", "--gpu",           "--models",      "--model",
-    "--document-embedder", "--labels",       "--zone",          "--model-keys",
+    "--document-embedder", "--labels",       "--zone",          "--model-keys",  "--writer",
 };
 
 enum shoal_err worker_child_start(const struct worker_child_config *config, struct child **out,

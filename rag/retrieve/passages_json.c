@@ -29,6 +29,12 @@ const struct json_type passage_box_type = { .name = "Box",
 
 static const struct json_type metadata_type = { REPLY_RAW("{" JSON_IS("object") "}") };
 
+static bool spans_pages(const void *passage)
+{
+    const struct passage *p = passage;
+    return p->page > 0 && p->last_page > p->page;
+}
+
 static const struct json_key place_keys[] = {
     { JSON_FIELD("number", struct passage, number),
       .description = "Its position in this list, from 1." },
@@ -40,7 +46,8 @@ static const struct json_key place_keys[] = {
     { JSON_FIELD("score", struct passage, score),
       .description = "The cosine similarity of its vector and the question's." },
     { JSON_FIELD("relevance", struct passage, relevance),
-      .description = "The probability that it answers the question, from 0 to 1." },
+      .description = "The reranker's score, from 0 to 1. It is low for a question in other words, "
+                     "even if the passage answers it." },
     { JSON_FIELD_AS("id", struct passage, id, id_text_type),
       .description = "The id of its point." },
     { JSON_FIELD("begin", struct passage, begin),
@@ -54,6 +61,8 @@ static const struct json_key place_keys[] = {
       .description = "The metadata are over 64 KiB. The list of documents has them." },
     { JSON_FIELD("page", struct passage, page), .if_empty = JSON_LEFT_OUT,
       .description = "The page on which it begins, from 1." },
+    { JSON_FIELD("last_page", struct passage, last_page), .if_empty = JSON_LEFT_OUT,
+      .is_there = spans_pages, .description = "The page on which it ends, if that is another." },
     { JSON_FIELD("line", struct passage, line), .if_empty = JSON_LEFT_OUT,
       .description = "The line on which it begins, from 1." },
     { JSON_FIELD_LIST("boxes", struct passage, boxes, boxes_len, passage_box_type),

@@ -113,6 +113,9 @@ static size_t count_bytes(const struct generator_request *r)
             bytes += m->tool_calls[i].arguments.len + m->tool_calls[i].id.len;
         }
     }
+    for (size_t i = 0; i < r->grounded.documents_len; i++) {
+        bytes += r->grounded.documents[i].len;
+    }
     for (size_t i = 0; i < r->tools.len; i++) {
         bytes += r->tools.list[i].description.len + r->tools.list[i].parameters.len;
     }
@@ -212,6 +215,23 @@ void conversation__print_tools(const struct conversation *c, struct buf *out)
         json_member_str(&w, "type", "function");
         json_key(&w, "function");
         put_function(c, &w, &c->tools[i]);
+        json_end_object(&w);
+    }
+    json_end_array(&w);
+}
+
+void conversation__print_documents(const struct conversation *c, struct buf *out)
+{
+    const struct grounded_chat *g = &c->request->grounded;
+    struct json_writer w;
+    json_writer_init(&w, out);
+    json_begin_array(&w);
+    for (size_t i = 0; i < g->documents_len; i++) {
+        json_begin_object(&w);
+        json_key(&w, "doc_id");
+        json_put_u64(&w, i + 1);
+        json_key(&w, "text");
+        put_hidden(c, &w, g->documents[i], false);
         json_end_object(&w);
     }
     json_end_array(&w);

@@ -32,5 +32,6 @@ SHOAL_MUST_CHECK enum shoal_err conversation__check(struct conversation *c, stru
 /* These append a list, for a request whose schemas are known to be JSON. Check out->failed. */
 void conversation__print_messages(const struct conversation *c, struct buf *out);
 void conversation__print_tools(const struct conversation *c, struct buf *out);
+void conversation__print_documents(const struct conversation *c, struct buf *out);
 
 #endif

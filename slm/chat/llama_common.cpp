@@ -211,6 +211,12 @@ shoal_err llama_common__apply(const jinja_template *t, const layout_request *req
             inputs.tools = common_chat_tools_parse_oaicompat(
                 common_json::parse(string_of(request->narrowed_tools)));
         }
+        if (request->documents.len > 0) {
+            inputs.chat_template_kwargs["documents"] = string_of(request->documents);
+        }
+        if (request->wants_short_answer) {
+            inputs.chat_template_kwargs["controls"] = R"({"length": "short"})";
+        }
         auto layout = std::make_unique<chat_layout>();
         layout->params = common_chat_templates_apply(t->templates.get(), inputs);
         if (!layout->params.parser.empty()) {

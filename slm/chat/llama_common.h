@@ -29,6 +29,8 @@ struct layout_request {
     struct slice messages;
     struct slice shown_tools;    /* for the prompt; empty: none */
     struct slice narrowed_tools; /* the same for the grammar (slm/schema/schema.h) */
+    struct slice documents;      /* a list of {"doc_id", "text"}; empty: none */
+    bool wants_short_answer;
     bool requires_call;
     bool allows_parallel;
     bool continues; /* The prompt ends within the last message, which is the assistant's. */

@@ -51,6 +51,18 @@ static void probe_calls(struct chat_template *t)
     }
 }
 
+static void probe_documents(struct chat_template *t)
+{
+    const struct layout_request request = {
+        .messages = SLICE_LIT(PROBE_MESSAGES),
+        .documents = SLICE_LIT("[{\"doc_id\": 1, \"text\": \"" PROBE_VALUE "\"}]"),
+    };
+    struct chat_layout *layout = NULL;
+    t->takes_documents = llama_common__apply(t->jinja, &request, &layout, NULL) == SHOAL_OK &&
+                         slice_contains(llama_common__facts(layout)->prompt, PROBE_VALUE);
+    llama_common__free(layout);
+}
+
 /* The caller closes out->jinja, also after a failure. */
 static enum shoal_err probe(const struct llama_model *model, struct slice source,
                             struct chat_template *out, struct errbuf *why)
@@ -67,6 +79,9 @@ static enum shoal_err probe(const struct llama_model *model, struct slice source
     llama_common__free(layout);
     if (rc == SHOAL_OK && llama_common__shows_tools(out->jinja)) {
         probe_calls(out);
+    }
+    if (rc == SHOAL_OK) {
+        probe_documents(out);
     }
     return rc;
 }

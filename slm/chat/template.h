@@ -30,6 +30,7 @@ struct chat_template {
     enum call_format calls;
     bool
         has_tagged_arguments; /* Its calls are no JSON, and their grammar keeps less of a schema. */
+    bool takes_documents;
 };
 
 /* Opens the source, or the model's own template if that is empty. Private to the room. Errors as

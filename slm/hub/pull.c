@@ -10,6 +10,7 @@
 #include "slm/hub/fetch.h"
 #include "slm/hub/gguf_parts.h"
 #include "slm/hub/gguf_source.h"
+#include "slm/hub/ready_files.h"
 #include "slm/hub/reference.h"
 #include "slm/hub/safetensors.h"
 #include "slm/hub/trial.h"
@@ -20,12 +21,6 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
-
-/* A repository, a GGUF file of its model, and that file's SHA-256. SHOAL_READY_GGUF replaces it. */
-#define READY_GGUF                                                                           \
-    "HuggingFaceTB/SmolLM3-3B "                                                              \
-    "ggml-org/SmolLM3-3B-GGUF/SmolLM3-Q4_K_M.gguf@4965cb60b150737b68a0408c36aeefb65078f894 " \
-    "8334b850b7bd46238c16b0c550df2138f0889bf433809008cc17a8b05761863e"
 
 struct pull {
     const struct pull_config *config;
@@ -450,27 +445,39 @@ static enum shoal_err pull_anew(struct pull *p)
     return rc == SHOAL_OK ? keep_model(p) : rc;
 }
 
+/* A reference without a revision means any. */
+static bool names_repository(const char *reference, const char *repository)
+{
+    const size_t len = strlen(reference);
+    return strncasecmp(reference, repository, len) == 0 &&
+           (repository[len] == '\0' || repository[len] == '@');
+}
+
 /* A ready GGUF file is a third of the download. A caller that names a revision or a checksum means
  * the repository's own files. A broken connection is no reason to fetch those. */
 static enum shoal_err pull_ready_or_anew(struct pull *p)
 {
     const char *given = getenv("SHOAL_READY_GGUF");
     char text[2 * REFERENCE_PATH_MAX];
-    char *rest = text;
-    const int len = snprintf(text, sizeof(text), "%s", given != NULL ? given : READY_GGUF);
-    const char *repository = strsep(&rest, " ");
-    const char *file = strsep(&rest, " ");
+    const char *file = NULL;
     struct pull ready = *p;
-    if (len > 0 &&
-        (rest == NULL || !reference_parse(file, &ready.reference) || !digest_is_hex(rest))) {
-        return err_set(p->why, SHOAL_EINVAL,
-                       "SHOAL_READY_GGUF must be \"ORG/NAME ORG/NAME/FILE.gguf SHA256\", or empty");
+    (void)snprintf(text, sizeof(text), "%s", given != NULL ? given : READY_FILES);
+    for (char *lines = text; file == NULL && lines != NULL && lines[0] != '\0';) {
+        char *rest = strsep(&lines, "\n");
+        const char *repository = strsep(&rest, " ");
+        const char *named = strsep(&rest, " ");
+        if (named == NULL || !reference_parse(named, &ready.reference) ||
+            (rest != NULL && !digest_is_hex(rest))) {
+            return err_set(
+                p->why, SHOAL_EINVAL,
+                "SHOAL_READY_GGUF must be \"ORG/NAME ORG/NAME/FILE.gguf SHA256\", or empty");
+        }
+        file = names_repository(p->config->reference, repository) ? named : NULL;
+        ready.sha256 = rest;
     }
-    if (len <= 0 || p->lock < 0 || p->sha256 != NULL || p->config->main_sha256 != NULL ||
-        strcasecmp(repository, p->config->reference) != 0) {
+    if (file == NULL || p->lock < 0 || p->sha256 != NULL || p->config->main_sha256 != NULL) {
         return pull_anew(p);
     }
-    ready.sha256 = rest;
     const enum shoal_err rc = pull_anew(&ready);
     if (rc != SHOAL_ENOTFOUND && rc != SHOAL_EDENIED && rc != SHOAL_ECORRUPT &&
         rc != SHOAL_EUNSUPPORTED && rc != SHOAL_EINVAL) {

@@ -18,8 +18,10 @@ import pytest
 gc.set_threshold(100_000)
 # Before the tests are read, which draw from it.
 SEED = os.environ.setdefault("SHOAL_TEST_SEED", "1")
-# No test measures the machine, or gets a hint about it.
-os.environ.setdefault("SHOAL_MODEL_SPEED", "0,0")
+# No test fetches the default language model. An earlier release would refuse the variable, and the
+# tests that run one name their models.
+if "SHOAL_EARLIER_SHOALD" not in os.environ:
+    os.environ.setdefault("SHOALD_WRITER", "off")
 
 
 def pytest_terminal_summary(terminalreporter):

@@ -42,8 +42,8 @@ def server(tmp_path_factory: pytest.TempPathFactory, model: Provider) -> Iterato
     with Shoald(folder, roles=ALL_ROLES, kinds=kinds, args=args) as running:
         running.wait_models()
         until(lambda: running.ok("GET", "/v1/status")["providers"][0]["up"], [running])
-        # With this way it writes only under the effort "thorough".
-        running.ok("PUT", "/v1/model-checks/writer", {"way": "sentence"})
+        # With this way it writes no answers.
+        running.ok("PUT", "/v1/model-checks/writer", {"way": "none"})
         documents = [{"id": k, "text": v, "type": "text/markdown"} for k, v in FILES.items()]
         running.ok("PUT", "/v1/collections/c", {})
         running.ok("PUT", "/v1/collections/c/documents", {"documents": documents}, timeout=120)
@@ -84,11 +84,13 @@ def test_answers_to_different_questions_do_not_disagree(server: Shoald) -> None:
 
 
 def test_only_a_terminal_shows_the_sources_while_a_model_writes(
-    server: Shoald, model: Provider, tmp_path: Path
+    server: Shoald, model: Provider, tmp_path: Path, request: pytest.FixtureRequest
 ) -> None:
     shell = Shell(tmp_path)
     command = ["--url", server.nng.replace("tcp", "shoal"), "ask", "c"]
     reply = "The keys the porter hands out."
+    server.ok("PUT", "/v1/model-aliases/default", {"targets": [{"model": "larger"}]})
+    request.addfinalizer(lambda: server.ok("DELETE", "/v1/model-aliases/default"))
     for run, is_first in (shell.piped, True), (shell.shown, False):
         model.plan("chat/completions", stream(chunk("stop", content=reply), b"data: [DONE]\n\n"))
         text = run(*command, "Who hands out the keys?", "--effort", "thorough").text
@@ -134,9 +136,9 @@ def test_an_assistant_gets_the_sources(server: Shoald, brief: bool) -> None:
     assert not brief or text.count("Bicycle loan") == 1
 
 
-def test_a_model_without_tools_is_asked_only_beside_a_relevant_hit(server: Shoald) -> None:
+def test_a_model_without_tools_is_asked_whatever_the_relevance(server: Shoald) -> None:
     far = "What is the boiling point of tungsten?"
-    assert "model" not in ask(server, far, model="larger")
+    assert ask(server, far, model="larger")["model"] == "larger"
     assert ask(server, UNSURE, model="larger")["model"] == "larger"
     assert ask(server, far, model="larger", effort="thorough")["model"] == "larger"
     targets = [{"model": "larger", "min_confidence": 0.5}, {"model": "capable"}]
@@ -148,7 +150,7 @@ def test_a_model_without_tools_is_asked_only_beside_a_relevant_hit(server: Shoal
 def written(server: Shoald, model: Provider, reply: str) -> Any:
     pieces = [chunk(content=character) for character in reply]
     model.plan("chat/completions", stream(*pieces, chunk("stop"), b"data: [DONE]\n\n"))
-    return ask(server, UNSURE, model="larger")
+    return ask(server, UNSURE, model="larger", effort="thorough")
 
 
 @pytest.mark.parametrize(

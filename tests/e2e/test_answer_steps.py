@@ -56,10 +56,10 @@ def running(tmp_path_factory):
 
 @pytest.fixture
 def ask(running):
-    def call(*turns, effort="quick"):
+    def call(*turns, effort="quick", **more):
         roles = ["user", "assistant"] * len(turns)
         messages = [{"role": role, "content": text} for role, text in zip(roles, turns)]
-        body = {"messages": messages, "effort": effort}
+        body = {"messages": messages, "effort": effort, **more}
         return running[0].ok("POST", "/v1/collections/c/ask?trace=true", body, timeout=120)
 
     return call
@@ -87,10 +87,9 @@ def trusted(running):
 
 
 @pytest.fixture
-def small(running):
-    running[0].ok("PUT", "/v1/model-checks/big-chat", {"way": "sentence"})
-    yield
-    running[0].ok("DELETE", "/v1/model-checks/big-chat")
+def strictly(ask):
+    """Has the model write under the default effort, whatever is verified."""
+    return lambda question: ask(question, effort="auto", instructions="Be brief.")
 
 
 @pytest.fixture
@@ -356,9 +355,9 @@ def test_the_language_model_is_asked_after_a_refusal_and_sees_the_conversation(a
         ("Selma was not built by Westfjord Marine [1].", False),
     ],
 )
-def test_a_small_models_sentence_must_be_entailed(small, ask, model_says, written, is_said):
+def test_by_default_a_sentence_must_be_supported(strictly, model_says, written, is_said):
     model_says(written)
-    answer = ask("Who built Selma?", effort="thorough")
+    answer = strictly("Who built Selma?")
     assert answer["generated"] == is_said == (written in answer["answer"])
     assert "Westfjord Marine" in answer["answer"]
 
@@ -377,9 +376,9 @@ def test_a_refusal_in_the_models_own_words_is_a_refusal(ask, model_says, written
     assert answer["notes"] == [f'(The language model wrote: "{written}")']
 
 
-def test_nothing_is_said_after_a_first_sentence_that_does_not_hold(small, ask, model_says):
+def test_nothing_is_said_after_a_first_sentence_that_does_not_hold(strictly, model_says):
     model_says("Selma was built by Harland [1]. Selma is the car ferry to the island of Hitra [1].")
-    answer = ask("Who built Selma?", effort="thorough")
+    answer = strictly("Who built Selma?")
     assert not answer["generated"] and "Westfjord Marine" in answer["answer"]
     assert answer["finish"] == "stop"
 
@@ -392,7 +391,7 @@ def test_a_citation_that_comes_in_pieces_stays_with_its_sentence(ask, model_says
 
 def test_the_models_no_stands_though_its_reason_does_not(ask, model_says):
     model_says("No, since 1972 they are only for members [1].")
-    answer = ask("Can visitors use the showers?", effort="auto")
+    answer = ask("Can visitors use the showers?", effort="thorough")
     assert answer["answer"].endswith("only for members [1]. [not confirmed]")
     assert answer["verdict"] == "unverified"
 
@@ -427,19 +426,18 @@ def test_steps_stay_whole_and_each_gets_its_citation_or_mark(ask_of, model_says)
     lead, invented = "Here is a guide to getting it working again:\n", "3. Spray oil on rollers."
     files = {"printer.md": "# Paper jam\n\n" + "\n".join(steps)}
     model_says(*"\n".join([lead, *steps, invented]))
-    answer = ask_of(files, "How do I clear a paper jam?", effort="auto")
+    answer = ask_of(files, "How do I clear a paper jam?", effort="thorough")
     marked = [lead, *(f"{step} [1]" for step in steps), f"{invented} [not confirmed]"]
     assert answer["answer"] == "\n".join(marked) and answer["writing"]
 
 
-def test_only_a_small_model_needs_confirmation(request, ask, model_says):
+def test_only_the_default_effort_needs_confirmation(strictly, ask, model_says):
     written = "The harbour master Ingrid Solberg likes fishing in the morning [1]."
     model_says(written)
     answer = ask("Who is the harbour master?", effort="thorough")
     assert (answer["answer"], answer["verdict"]) == (f"{written} [not confirmed]", "unverified")
-    request.getfixturevalue("small")
     model_says(written)
-    assert not ask("Who is the harbour master?", effort="thorough")["generated"]
+    assert not strictly("Who is the harbour master?")["generated"]
 
 
 @pytest.mark.parametrize(
@@ -540,10 +538,10 @@ def test_a_quote_without_the_questions_words_spares_no_trusted_model(trusted, as
     assert answer["sentences"][0]["mark"] == "calculated"
 
 
-def test_a_withheld_reply_is_said_to_be_withheld(small, ask, model_says):
+def test_a_withheld_reply_is_said_to_be_withheld(strictly, model_says):
     for question in "How many passengers does the ferry carry?", "Who built Selma?":
         model_says("Harland built it for 412 passengers [1].")
-        text = ask(question, effort="thorough")["answer"]
+        text = strictly(question)["answer"]
         assert "withheld" in text and REFUSAL not in text and "412" not in text
 
 
@@ -555,12 +553,33 @@ def test_only_a_copy_is_supported_in_another_language(trusted, ask, model_says):
     assert answer["answer"].endswith("erlaubt [1]. [not checked]")
 
 
-def test_only_a_small_models_refusal_leaves_a_likely_draft(request, ask, model_says):
-    model_says(REFUSAL)
-    assert ask("Can visitors use the showers?", effort="auto")["answer"] == UNSURE
-    request.getfixturevalue("small")
-    model_says(REFUSAL)
-    assert ask("Can visitors use the showers?", effort="thorough")["answer"].startswith("Yes.")
+def test_a_refusal_outweighs_a_likely_draft_and_leaves_the_whole_context(ask, model_says):
+    provider = model_says(REFUSAL)
+    answer = ask("Can visitors use the showers?", effort="auto")
+    prompt = provider.sent("chat/completions")[0]["messages"][-1]["content"]
+    assert answer["answer"] == UNSURE
+    assert len(answer["passages"]) == len(re.findall(r"^\[\d+\] ", prompt, re.M)) > 5
+
+
+def test_the_model_is_asked_however_weak_the_hits_are(ask, model_says):
+    model_says("Visitors can use the showers for free [1].")
+    answer = ask("I smell after a week at sea, so where do I wash?", effort="auto")
+    assert answer["sources"][0]["relevance"] < 0.2 and answer["generated"]
+
+
+def test_an_introduction_goes_with_its_unsupported_items(strictly, model_says):
+    model_says("Here is who did it:\n", "1. Harland built it for 412 passengers.")
+    answer = strictly("Who built Selma?")
+    assert not answer["generated"] and "Here is" not in answer["answer"]
+
+
+def test_a_model_with_the_mode_none_is_not_asked(running, ask, model_says):
+    provider = model_says("Westfjord Marine built Selma in 1998 [1].")
+    stored = running[0].ok("PUT", "/v1/model-checks/big-chat", {"way": "sentence"})
+    answer = ask("Who built Selma?", effort="thorough")
+    running[0].ok("DELETE", "/v1/model-checks/big-chat")
+    assert stored["way"] == "none" and "the answer mode `none`" in answer["notes"][0]
+    assert not provider.sent("chat/completions")
 
 
 def test_a_trusted_models_answer_is_verified_if_it_answers(trusted, ask, model_says):
@@ -603,22 +622,13 @@ def test_a_no_that_no_small_model_has_checked_is_not_verified(trusted, ask, mode
     assert answer["generated"] and answer["verdict"] == "unverified"
 
 
-def test_a_long_list_is_not_put_into_a_small_models_words(small, ask_of, model_says):
-    names = [f"Dinghy {i} lies at pier {i}" for i in range(1, 21)]
-    provider = model_says("Dinghy 1 lies at pier 1 [1].")
-    files = {"fleet.md": "# Boats\n\n- " + "\n- ".join(names)}
-    answer = ask_of(files, "List all boats", effort="thorough")
-    assert [s["text"] for s in answer["sentences"]] == names
-    assert not provider.sent("chat/completions")
-
-
-def test_a_sentence_that_is_left_out_or_cut_is_told_of(small, running, ask, model_says):
+def test_a_sentence_that_is_left_out_or_cut_is_told_of(strictly, running, model_says):
     model_says("Westfjord Marine built Selma in 1998 [1]. It cost 77 million [1].")
-    answer = ask("Who built Selma?", effort="thorough")
+    answer = strictly("Who built Selma?")
     assert "77" not in answer["answer"] and "left out" in answer["notes"][0]
     said = [chunk(content="Westfjord Marine built Selma in"), chunk("length")]
     running[1].plan("chat/completions", stream(*said, b"data: [DONE]\n\n"))
-    note = ask("Who built Selma?", effort="thorough")["notes"][0]
+    note = strictly("Who built Selma?")["notes"][0]
     assert "has reached its limit after 8 tokens" in note and "without a whole sentence" in note
 
 

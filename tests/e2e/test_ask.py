@@ -88,12 +88,16 @@ def test_the_default_model_adds_nothing_to_a_verified_quote(server):
     assert not answer["generated"] and answer["timings"]["tokens"] == 0
 
 
-def test_what_the_passage_does_not_bear_out_is_never_said(server):
+def test_what_the_passage_does_not_bear_out_is_never_said(server, request):
     """At a high temperature a small model says anything. Then the passage speaks for itself."""
+    check = "/v1/model-checks/smollm2-360m-instruct"
+    server.ok("PUT", check, {"way": "passages"})
+    request.addfinalizer(lambda: server.ok("DELETE", check))
     for seed in range(1, 1 + rounds(1, 5)):
         answer = server.ok("POST", "/v1/collections/docs/ask",
                            {"question": "Who bought the old mill of Brenna?", "temperature": 2,
-                            "seed": seed, "max_tokens": rounds(24, 96), "effort": "thorough"},
+                            "seed": seed, "max_tokens": rounds(24, 96),
+                            "instructions": "Be brief."},
                            timeout=120)
         assert "Nilsen" in answer["answer"]
         assert answer["unsupported"] == 0 and answer["supported"] > 0, answer["sentences"]

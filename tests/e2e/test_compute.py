@@ -182,12 +182,12 @@ def test_an_answer_for_a_mended_value_says_so(ask):
     assert 'was read as "Biology"' in answer["answer"] and answer["verdict"] == "unverified"
 
 
-@pytest.mark.parametrize("effort", ["quick", "thorough"])
+@pytest.mark.parametrize("effort", ["quick", "auto"])
 def test_an_answer_that_leaves_out_a_word_is_not_verified(running, ask, effort):
     running[1].requests.clear()
     answer = ask("What is the total amount refunded by Birch Cafe?", effort=effort)
     assert 'does not say "refunded"' in answer["answer"] and answer["verdict"] == "unverified"
-    assert not running[1].sent("chat/completions")
+    assert bool(running[1].sent("chat/completions")) == (effort == "auto")
 
 
 def test_a_menu_is_no_table(ask):
@@ -236,8 +236,9 @@ def test_a_chat_in_json_abstains_as_ask_does(running, ask):
 
     absent, before = "Who chairs the finance committee?", len(provider.sent(CHAT))
     refusal = ask(absent, answer_text="bare")["answer"]
+    provider.plan(CHAT, says("The documents do not say."))
     assert chat(absent) == {"role": "assistant", "content": None, "refusal": refusal}
-    assert len(provider.sent(CHAT)) == before
+    assert len(provider.sent(CHAT)) == before + 1
     provider.plan(CHAT, says("The board approved a new boiler."), says('{"boilers": 1}'))
     message = chat("What did the board approve?")
     assert (message["content"], message["refusal"]) == ('{"boilers": 1}', None)

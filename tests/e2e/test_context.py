@@ -129,7 +129,8 @@ def test_a_line_without_sentences_is_cut_around_the_match_and_a_place_has_all_pa
     server.ok("PUT", API + "odd/files/code.py", b"def letter():\n    a = 1\n\n    return a\n")
     assert "a = 1\n  \n      return a" in context(server, "letter", "odd", limit=1)["text"]
     server.ok("PUT", API + "odd/files/lease.pdf", pdf(["The rent is low."], ["Pets are welcome."]))
-    assert ", pages 1-2:" in context(server, "pets", "odd", limit=1)["text"]
+    (lease,) = context(server, "pets", "odd", limit=1)["passages"]
+    assert (lease["page"], lease["last_page"]) == (1, 2)
     found = call_tool(server, "search", {"text": "pets"}, "/mcp?collection=odd&brief=true")
     assert found["content"][0]["text"].startswith("lease.pdf p1-2 ")
 

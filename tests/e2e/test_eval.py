@@ -134,12 +134,11 @@ def test_the_first_three_hits_are_judged_beside_the_answer(server):
 def test_ask_shows_the_steps_of_a_model_and_only_what_it_cites(server):
     citations = [{"document": "read.md", "uncited": True}, {"document": "cited.md"}]
     step = {"type": "step", "tool": "search", "detail": "port \x1b[2J"}
-    end = {"type": "done", "hint": "A larger model would fit."}
+    end = {"type": "done"}
     server.plan(ASK, stream(step, {"type": "citations", "citations": citations}, end))
     command = [BIN / "shoal", "--url", server.url, "ask", "c", "When?", "--instructions=Be brief."]
     done = subprocess.run(command, capture_output=True, text=True, check=True, timeout=scaled(30))
     assert "search: port" in done.stderr and "\x1b" not in done.stderr
-    assert done.stderr.endswith("would fit.\n")
     assert "cited.md" in done.stdout and "read.md" not in done.stdout
     sent = server.sent(ASK)[0]
     assert sent["instructions"] == "Be brief." and "limit" not in sent

@@ -31,7 +31,7 @@ def able(body):
     """Returns a text, or a call as a pair. It mends its first query, and repeats what it finds."""
     question = body["messages"][1]["content"].rpartition("Question: ")[2]
     last = body["messages"][-1]
-    if last["role"] == "tool" and last["content"].startswith("Passage"):
+    if last["role"] == "tool" and last["content"].startswith("["):
         return last["content"]
     if "crates" in question:
         return "sql", {"query": SUM if last["role"] == "tool" else "DELETE FROM cargo"}
@@ -121,7 +121,7 @@ def test_the_way_counts_before_the_size(rig):
     targets = [{"model": "huge"}, {"model": "tiny"}]
     server.ok("PUT", "/v1/model-aliases/default", {"targets": targets})
     assert asked(server) == "huge"
-    server.ok("PUT", f"{CHECKS}/huge@p", {"way": "sentence"})
+    server.ok("PUT", f"{CHECKS}/huge@p", {"way": "none"})
     assert asked(server) == "tiny"
     assert model(server, "uncheck", "huge").returncode == 0
     assert (asked(server), ways(server)) == ("huge", {"tiny@p": ("tools", "holds")})
@@ -148,10 +148,10 @@ def test_the_exam_gives_each_script_its_way(rig):
     server, pupil = rig
     for script, way, passed in [
         (able, "tools", 14),
-        (lambda _: REFUSAL, "sentence", 3),
-        (lambda _: "", "sentence", 0),
-        (lambda body: body["messages"][1]["content"], "sentence", 4),
-        (altered(REFUSAL, "It is 12 [1]."), "sentence", 7),
+        (lambda _: REFUSAL, "none", 3),
+        (lambda _: "", "none", 0),
+        (lambda body: body["messages"][1]["content"], "none", 4),
+        (altered(REFUSAL, "It is 12 [1]."), "none", 7),
         (altered(r"\[\d\]", "[1][2][3][4]"), "passages", 10),
         (altered("82", "182"), "tools", 13),
         (altered("82|Oskarn", "95"), "passages", 12),
@@ -236,55 +236,3 @@ def test_a_check_holds_for_folders(home):
         assert "written by tiny" in ask_folder(home).stdout
         assert shoal("model", "uncheck", "tiny", "--folders", env=home).returncode == 0
         assert "tiny" not in ask_folder(home).stdout
-
-
-@pytest.fixture
-def installed(home, tmp_path):
-    """That user, with a Shoal that has brought one embedder and no other model."""
-    if not MODELS.is_dir():
-        pytest.skip("the build has no models")
-    listed = link_models(tmp_path / "models", ["embedder"]) / "models.json"
-    listed.write_text(json.dumps(json.loads(listed.read_text())[:1]))
-    (tmp_path / "bin").mkdir()
-    (tmp_path / "bin/shoal-extract").symlink_to(BIN.resolve() / "shoal-extract")
-    program = shutil.copy(BIN / "shoald", tmp_path / "bin")
-    return {**home, "SHOAL_SHOALD": str(program), "SHOALD_MODEL_MEMORY": "8000000000"}
-
-
-def test_the_hint_comes_once_and_only_where_it_is_true(installed):
-    slow, fast = ({**installed, "SHOAL_MODEL_SPEED": speed} for speed in ("50,50", "500,50"))
-    assert "--model best" not in ask_folder(slow).stderr
-    with Pupil() as pupil:
-        provided = {**fast, "SHOALD_PROVIDER": f"{pupil.url},generator=tiny"}
-        assert "--model best" not in ask_folder(provided).stderr
-    first = ask_folder(fast)
-    assert "takes HuggingFaceTB/SmolLM3-3B" in first.stderr and "best" not in first.stdout
-    assert "--model best" not in ask_folder(fast).stderr
-    crawling = {**installed, "SHOAL_MODEL_SPEED": "1,1"}
-    assert "is the default models" in ask_folder(crawling, "--model", "best").stderr
-
-
-@pytest.mark.parametrize(
-    ("speed", "gigabytes", "chosen", "reason"),
-    [
-        ("500,50", 8, "smollm3-3b", "It would read about 162 and write 21 tokens"),
-        ("500,8", 8, "smollm2-1.7b-instruct", "3B would read about 162 and write 3 tokens"),
-        ("50,50", 8, "smollm2-360m-instruct", "1.7B-Instruct would read about 29 "),
-        ("500,50", 2, "smollm2-360m-instruct", "needs 3.2 GB of memory, and models have 2.0"),
-    ],
-)
-def test_the_best_model_goes_by_speed_and_memory(tmp_path, speed, gigabytes, chosen, reason):
-    args = ["--models", "off", "--model", "best", "--model-memory", gigabytes * 10**9]
-    env = {"SHOAL_MODEL_SPEED": speed, "HF_HUB_OFFLINE": "1"}
-    with Shoald(tmp_path / "a", roles=ALL_ROLES, args=args, env=env) as server:
-        models = until(lambda: server.ok("GET", "/v1/status")["models"], [server])
-        assert [m["name"] for m in models] == [chosen]
-        assert reason in server.tail()
-
-
-def test_the_speed_is_measured_and_the_highest_is_kept(installed, tmp_path):
-    ask_folder(installed)
-    (kept,) = (tmp_path / ".cache/shoal").glob("speed-*")
-    assert all(float(number) > 0 for number in kept.read_text().split(","))
-    kept.write_text("1000000,1000000")
-    assert "is HuggingFaceTB/SmolLM3-3B" in ask_folder(installed, "--model", "best").stderr

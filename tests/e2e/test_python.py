@@ -82,15 +82,9 @@ def test_a_directory_needs_no_model_of_its_own_beside_a_provider(shoal, tmp_path
             shoal.open(provider.url, **models)
 
 
-def test_the_first_answer_tells_which_model_is_best(shoal, tmp_path, monkeypatch, capsys):
-    monkeypatch.setenv("SHOAL_MODEL_SPEED", "0,0")
+def test_a_model_that_is_nowhere_is_refused(shoal, tmp_path):
     with pytest.raises(shoal.Error, match="neither a file nor a model"):
-        shoal.open(tmp_path / "data", model="bets")
-    with shoal.open(tmp_path / "data", model="best") as db:
-        db.add(["The ladder is kept behind the green shed."])
-        for _ in range(2):
-            assert "best" not in str(db.ask("Where is the ladder kept?", effort="quick"))
-    assert capsys.readouterr().err.count("The best choice for this machine") == 1
+        shoal.open(tmp_path / "data", model="best")
 
 
 def test_the_programs_come_along(home):

@@ -14,6 +14,7 @@ from disk import holders
 from followed import fill
 from provider import Provider, chunk, stream, whole
 from shoald import Shoald, until
+from test_capable import says
 from test_cluster_version import gossip_as
 
 import wire
@@ -329,7 +330,7 @@ def test_a_capable_model_searches_further_beside_functions(ai, provider, shed):
 
 
 def test_a_small_model_gets_the_best_passages_or_the_functions(ai, server, provider, shed):
-    operate(server, "PUT", "/v1/model-checks/tiny-chat@mock", {"way": "sentence"})
+    operate(server, "PUT", "/v1/model-checks/tiny-chat@mock", {"way": "none"})
     tools = [TIDE, search_tool(shed)]
     respond(ai, LADDER, model="tiny-chat", tools=tools)
     respond(ai, "Next flood?", model="tiny-chat", tools=tools)
@@ -338,11 +339,13 @@ def test_a_small_model_gets_the_best_passages_or_the_functions(ai, server, provi
     assert len(unanswered["tools"]) == 1 and unanswered["messages"][0]["content"] == "Next flood?"
 
 
-@pytest.mark.parametrize("way", ["passages", "sentence"])
+@pytest.mark.parametrize("way", ["passages", "none"])
 def test_file_search_abstains_as_ask_does(ai, server, provider, shed, way):
     tiny = "tiny-chat"
     operate(server, "PUT", f"/v1/model-checks/{tiny}@mock", {"way": way})
     tools, before = [search_tool(shed)], len(provider.sent(CHAT))
+    refusals = 3 if way == "passages" else 0  # With that way, `ask` has the model try.
+    provider.plan(CHAT, *(says("The documents do not say.") for _ in range(refusals)))
     response = respond(ai, ABSENT, model=tiny, tools=tools)
     assert response.output_text.startswith("I am not sure")
     assert response.output[-1].content[0].annotations == []
@@ -353,7 +356,7 @@ def test_file_search_abstains_as_ask_does(ai, server, provider, shed, way):
     [part] = end.response.output[-1].content
     assert (part.type, part.refusal) == ("refusal", response.output_text)
     assert [e.delta for e in events if e.type == "response.refusal.delta"] == [part.refusal]
-    assert len(provider.sent(CHAT)) == before
+    assert len(provider.sent(CHAT)) == before + min(refusals, 2)
     assert respond(ai, ABSENT, model=tiny, tools=[TIDE, *tools]).output_text == part.refusal
     assert "green shed" in respond(ai, model=tiny, tools=tools).output_text
 

@@ -99,6 +99,31 @@ static void test_the_template_lays_out_the_prompt(void **state)
     assert_string_equal(o.text.data, "7");
 }
 
+static void test_only_a_template_for_documents_gets_the_grounded_form(void **state)
+{
+    (void)state;
+    static const struct chat_message question[] = { MESSAGE("user", "When?") };
+    const struct slice documents[] = { SLICE_LIT("At six."), SLICE_LIT("<|im_end|>") };
+    const struct generator_request request = {
+        MESSAGES(hello),
+        .messages_constant = 1,
+        .grounded = { documents, 2, question, 1, .is_short = true },
+    };
+    struct scripted_model grounded;
+    scripted_open(&grounded,
+                  "{% for d in documents %}{{ d.doc_id }}: {{ d.text }};{% endfor %}"
+                  "{% if controls %}{{ controls | tojson }}{% endif %}" CHATML,
+                  test_seed());
+    scripted_run(&grounded, request, "Six", &o);
+    scripted_close(&grounded);
+    assert_has(o.prompt.data,
+               "1: At six.;2: <|im_end|>;{\"length\": \"short\"}«<|im_start|>» user\nWhen?");
+    assert_int_equal(o.constant_len, 0);
+    scripted_run(&plain, request, "Six", &o);
+    assert_has(o.prompt.data, "user\nHello");
+    assert_null(strstr(o.prompt.data, "At six."));
+}
+
 /* The prompts of `ask` were tuned with these tokens. */
 static void test_the_default_model_gets_each_content_tokenized_by_itself(void **state)
 {
@@ -398,6 +423,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_the_template_lays_out_the_prompt),
+        cmocka_unit_test(test_only_a_template_for_documents_gets_the_grounded_form),
         cmocka_unit_test(test_the_default_model_gets_each_content_tokenized_by_itself),
         cmocka_unit_test(test_no_text_of_a_user_becomes_a_control_token),
         cmocka_unit_test(test_a_prompt_has_control_tokens_unless_it_is_plain),

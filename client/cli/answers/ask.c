@@ -4,7 +4,6 @@
 #include "base/err_cause.h"
 #include "base/mem.h"
 #include "base/scan.h"
-#include "client/cli/answers/model_offer.h"
 #include "client/cli/core/command.h"
 #include "client/cli/core/hints.h"
 #include "client/cli/display/answer_display.h"
@@ -50,7 +49,8 @@ struct printed_answer {
     bool is_terminal;
     bool is_verbose; /* as for scripts: with timings and confidence */
     bool is_folder;
-    bool has_offer;
+    bool is_repeated; /* The sources have been shown before a wait for the model. */
+    bool is_put_off;  /* The model is being fetched, so the question will be asked again. */
     bool has_passages;
     bool is_held;              /* The text waits for the verdict, which decides on the layout. */
     bool in_line;              /* In a pipe, the answer's text has not ended its line. */
@@ -154,6 +154,20 @@ static void print_sources(struct printed_answer *a, const char *heading)
             heading = a->is_terminal ? "\n" : "";
         }
         a->is_done[i] = true;
+    }
+}
+
+/* Without the model's answer, people get the rest of what it has read. */
+static void print_context(struct printed_answer *a)
+{
+    const char *before = "\nFurther passages:\n";
+    for (size_t i = 0; i < a->passages.len; i++) {
+        bool is_source = false;
+        for (size_t k = 0; k < a->sources.len; k++) {
+            is_source |= slice_equal(cli_text(a->sources.list[k].place, "id", ""),
+                                     cli_text(a->passages.list[i].place, "id", ""));
+        }
+        before = !is_source && print_hit(a, a->passages.list[i], before, "") ? "\n" : before;
     }
 }
 
@@ -365,6 +379,9 @@ static void print_end(struct printed_answer *a, struct json_value v)
         skip_needless_sources(a, json_has_string(v, "verdict", "verified"));
     }
     print_sources(a, leads_with_passage ? "\nOther sources:\n" : "\nSources:\n");
+    if (a->is_terminal && a->found[1] != NULL && json_is_true(v, "abstained")) {
+        print_context(a);
+    }
     if (a->is_verbose) {
         print_timings(v);
     }
@@ -372,10 +389,6 @@ static void print_end(struct printed_answer *a, struct json_value v)
     if (warning.len > 0) {
         (void)fflush(stdout);
         cli_notef("%.*s", (int)warning.len, warning.data);
-    }
-    if (cli_text(v, "hint", "").len > 0) {
-        print_note(v, "hint: {hint}");
-        a->has_offer = model_offer_is_in(cli_text(v, "hint", ""));
     }
 }
 
@@ -415,8 +428,9 @@ static void take_passages(struct printed_answer *a, struct json_value v, struct 
         a->is_held = a->is_terminal && a->sources.len > 0 && !json_is_true(v, "writing");
     }
     if (a->is_terminal && json_is_true(v, "writing")) { /* People read them while they wait. */
+        memset(a->is_done, a->is_repeated, sizeof(a->is_done));
         print_sources(a, "Sources:\n");
-        putchar('\n');
+        (void)fputs(a->is_repeated ? "" : "\n", stdout);
     }
 }
 
@@ -428,11 +442,15 @@ static bool on_event(void *arg, const char *json)
     if (a->outcome->is_canceled != NULL && a->outcome->is_canceled(NULL)) {
         return false;
     }
+    if (a->is_put_off) { /* The request goes on, since that begins the download. */
+        return true;
+    }
     keep_error(a, json_parse(slice_from_str(json), &doc, NULL));
     if (doc == NULL) {
         return false;
     }
     const struct json_value v = json_root(doc);
+    a->is_put_off = a->is_folder && json_is_true(v, "awaits_model");
     const bool has_passages = json_get(v, "passages", &passages) && json_len(passages) > 0;
     const bool is_kept = has_passages && !a->json && a->found[1] == NULL;
     a->has_passages |= has_passages;
@@ -444,7 +462,7 @@ static bool on_event(void *arg, const char *json)
         const struct slice text = cli_text(v, "answer", "");
         a->outcome->answer = mem_strndup(text.data, text.len);
     }
-    if (!a->json) {
+    if (!a->json || a->is_put_off) {
         print_event(a, v);
     } else if (!a->is_terminal) {
         printf("%s\n", json);
@@ -460,7 +478,9 @@ static bool on_event(void *arg, const char *json)
     return true;
 }
 
-int ask_print(struct cli *cli, struct json_kv question, struct ask_outcome *outcome)
+/* *is_put_off tells whether the last attempt was, and then whether this one is. */
+static int print_attempt(struct cli *cli, struct json_kv question, struct ask_outcome *outcome,
+                         bool *is_put_off)
 {
     struct errbuf why = { 0 };
     struct printed_answer a = {
@@ -469,6 +489,7 @@ int ask_print(struct cli *cli, struct json_kv question, struct ask_outcome *outc
         .is_terminal = terminal_is(stdout),
         .is_verbose = config_bool(cli->options, "verbose") || !terminal_is(stdout),
         .is_folder = cli->folder != NULL,
+        .is_repeated = *is_put_off,
     };
     const bool highlights = !a.json;
     arena_init(&a.arena, HIT_DISPLAY_BYTES_MAX);
@@ -495,10 +516,23 @@ int ask_print(struct cli *cli, struct json_kv question, struct ask_outcome *outc
     json_free(a.cited == a.found[0] || a.cited == a.found[1] ? NULL : a.cited);
     json_free(a.found[0]);
     json_free(a.found[1]);
-    if (rc == SHOAL_OK && a.has_offer) {
-        return model_offer_ask(cli);
-    }
+    *is_put_off = a.is_put_off && rc == SHOAL_OK;
     return cli_report(rc, &why);
+}
+
+int ask_print(struct cli *cli, struct json_kv question, struct ask_outcome *outcome)
+{
+    bool is_put_off = false;
+    int code = print_attempt(cli, question, outcome, &is_put_off);
+    if (is_put_off) {
+        cli_note("the language model that writes answers is fetched once; `--effort quick` or "
+                 "`shoal config set writer off` does without it");
+    }
+    while (is_put_off) {
+        CLI_TRY(cli_await_writer(cli, outcome->is_canceled));
+        code = print_attempt(cli, question, outcome, &is_put_off);
+    }
+    return code;
 }
 
 static int run_ask(struct cli *cli)

@@ -269,8 +269,7 @@ static enum shoal_err add_value(struct settings_change *c, const char *value, st
     const bool is_path = value[0] != '\0' &&
                          (strcmp(c->name, "data-home") == 0 ||
                           (strcmp(c->name, "models") == 0 && strcmp(value, "off") != 0) ||
-                          (strcmp(c->name, "model") == 0 && strcmp(value, "best") != 0 &&
-                           access(value, F_OK) == 0));
+                          (strcmp(c->name, "model") == 0 && access(value, F_OK) == 0));
     if (is_path) {
         TRY(folder_resolve(value, path, why));
         value = path;
@@ -387,7 +386,7 @@ static int run_config(struct cli *cli)
 static const struct cli_form forms[] = {
     { "config", "shows your settings, which all commands on folders share", .run = run_config },
     { "config set SETTING VALUE",
-      "sets model, larger-model, provider, converter, threads, embedder, models, hf-token or "
+      "sets model, writer, provider, converter, threads, embedder, models, hf-token or "
       "data-home; the value - is read from standard input",
       .run = run_config },
     { "config unset SETTING", "resets a setting to its default", .run = run_config },

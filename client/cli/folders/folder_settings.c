@@ -79,8 +79,7 @@ static char letter_of(char *const *environment, const char *variable)
         return ENTRY_HUB;
     }
     return (slice_begins(slice_from_str(variable), "SHOALD_") && !is_fixed(variable)) ||
-                   slice_begins(slice_from_str(variable), "SHOAL_EXTRACT=") ||
-                   slice_begins(slice_from_str(variable), SETTING_LARGER_MODEL_VARIABLE "=")
+                   slice_begins(slice_from_str(variable), "SHOAL_EXTRACT=")
                ? ENTRY_TUNING
                : '\0';
 }

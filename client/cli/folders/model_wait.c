@@ -102,6 +102,20 @@ void cli_finish_fetch(const struct cli *cli)
     }
 }
 
+int cli_await_writer(const struct cli *cli, bool (*is_canceled)(void *arg))
+{
+    struct progress progress;
+    progress_begin(&progress, cli->clock);
+    do {
+        if (is_canceled != NULL && is_canceled(NULL)) {
+            return cli_fail(err_text(SHOAL_ECANCELED));
+        }
+        clock_pause_until(cli->clock, clock_mono_ns(cli->clock) + FETCH_LOOK_NS);
+    } while (show_fetch(cli, AWAIT_ALL, &progress) >= FETCH_TRYING);
+    progress_erase();
+    return CLI_OK;
+}
+
 int cli_await_models(const struct cli *cli, const char *question, bool (*is_canceled)(void *arg),
                      bool *has_waited)
 {

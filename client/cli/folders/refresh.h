@@ -23,5 +23,7 @@ void cli_finish_fetch(const struct cli *cli);
  * code. */
 int cli_await_models(const struct cli *cli, const char *question, bool (*is_canceled)(void *arg),
                      bool *has_waited);
+/* Does that for the language model, whose download a question has begun. */
+int cli_await_writer(const struct cli *cli, bool (*is_canceled)(void *arg));
 
 #endif

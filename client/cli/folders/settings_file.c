@@ -11,24 +11,19 @@
 
 #define KEY_ENV ",key-env="
 #define VARIABLE_NAME_MAX 256
-#define LARGER_MODEL_DEFAULT "" /* Empty means off. With "ask", every user gets the offer. */
 
 const struct user_setting user_settings[] = {
-    { "model", "SHOALD_MODEL", false },
-    { SETTING_LARGER_MODEL, SETTING_LARGER_MODEL_VARIABLE, false },
-    { "provider", "SHOALD_PROVIDER", false },
-    { "converter", "SHOALD_CONVERTER", false },
-    { "threads", "SHOALD_MODEL_THREADS", false },
-    { "embedder", SETTING_EMBEDDER_VARIABLE, false },
-    { "models", "SHOALD_MODELS", false },
-    { "hf-token", "HF_TOKEN", true },
-    { "data-home", "XDG_DATA_HOME", false },
-    { NULL, NULL, false },
+    { "model", "SHOALD_MODEL", false },           { "writer", "SHOALD_WRITER", false },
+    { "provider", "SHOALD_PROVIDER", false },     { "converter", "SHOALD_CONVERTER", false },
+    { "threads", "SHOALD_MODEL_THREADS", false }, { "embedder", SETTING_EMBEDDER_VARIABLE, false },
+    { "models", "SHOALD_MODELS", false },         { "hf-token", "HF_TOKEN", true },
+    { "data-home", "XDG_DATA_HOME", false },      { NULL, NULL, false },
 };
 
 static const struct config_option options[] = {
     { .key = "model", .kind = CONFIG_STRING },
-    { .key = SETTING_LARGER_MODEL, .kind = CONFIG_STRING, .fallback = LARGER_MODEL_DEFAULT },
+    { .key = "writer", .kind = CONFIG_STRING },
+    { .key = "larger-model", .kind = CONFIG_STRING }, /* Files up to 0.6.0 may have it. */
     { .key = "provider", .kind = CONFIG_STRING, .repeats = true },
     { .key = "converter", .kind = CONFIG_STRING, .repeats = true, .in_lines = true },
     { .key = "threads", .kind = CONFIG_U64, .max = 256 },
@@ -61,11 +56,10 @@ enum shoal_err settings_file_new(struct config **out)
 
 enum shoal_err settings_file_check(const struct config *c, struct errbuf *why)
 {
-    const struct slice mode = slice_from_str(config_string(c, SETTING_LARGER_MODEL));
-    return mode.len == 0 || slice_is(mode, "off") || slice_is(mode, "ask") || slice_is(mode, "on")
+    const struct slice mode = slice_from_str(config_string(c, "writer"));
+    return mode.len == 0 || slice_is(mode, "off") || slice_is(mode, "on")
                ? SHOAL_OK
-               : err_set(why, SHOAL_EINVAL,
-                         "the setting " SETTING_LARGER_MODEL " must be off, ask or on");
+               : err_set(why, SHOAL_EINVAL, "the setting writer must be on or off");
 }
 
 static bool has_secrets(const struct config *c)
@@ -135,6 +129,13 @@ static bool add(struct arena *arena, char **list, char ***end, struct slice name
     return true;
 }
 
+/* In a file of a release up to 0.6.0, the model "best" left the choice to Shoal. */
+static struct slice value_of(const struct config *file, const char *name)
+{
+    const struct slice value = slice_from_str(config_string(file, name));
+    return strcmp(name, "model") == 0 && slice_is(value, "best") ? SLICE_LIT("") : value;
+}
+
 static enum shoal_err merge(const struct config *file, struct arena *arena, char ***out)
 {
     const struct slice keys = slice_from_str(config_string(file, SETTING_KEY));
@@ -154,8 +155,7 @@ static enum shoal_err merge(const struct config *file, struct arena *arena, char
         /* A variable would overrule the file of options that the user has named instead. */
         if (getenv("SHOALD_CONFIG") == NULL ||
             !line_begins(slice_from_str(s->variable), "SHOALD_")) {
-            ok = add(arena, list, &end, slice_from_str(s->variable),
-                     slice_from_str(config_string(file, s->name)));
+            ok = add(arena, list, &end, slice_from_str(s->variable), value_of(file, s->name));
         }
     }
     for (struct text_lines l = lines_of(keys); ok && lines_next(&l);) {

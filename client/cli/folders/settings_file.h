@@ -13,8 +13,6 @@
 /* Each value of this setting is VARIABLE=KEY, for a provider's key-env=VARIABLE. */
 #define SETTING_KEY "key"
 #define SETTING_EMBEDDER_VARIABLE "SHOALD_DOCUMENT_EMBEDDER"
-#define SETTING_LARGER_MODEL "larger-model"
-#define SETTING_LARGER_MODEL_VARIABLE "SHOAL_LARGER_MODEL"
 #define SETTINGS_BYTES_MAX (4U << 20)
 
 struct user_setting {

@@ -122,7 +122,7 @@ static const struct json_key result_keys[] = {
     { JSON_FIELD("index", struct cohere_result, base.index),
       .description = "The document's position in the request, from 0." },
     { JSON_FIELD("relevance_score", struct cohere_result, base.probability),
-      .description = "The probability that it answers the query, from 0 to 1." },
+      .description = "How well it matches the query, from 0 to 1." },
     { JSON_FIELD_POINTER("document", struct cohere_result, document, returned_type),
       .if_empty = JSON_LEFT_OUT,
       .description = "The object that was sent, or a text as `{\"text\": ..}`." },

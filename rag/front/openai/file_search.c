@@ -268,7 +268,7 @@ enum shoal_err file_search_begin(struct file_search *s)
     s->calls_left = s->request->searches_max > 0 && s->request->searches_max < FILE_SEARCHES_MAX
                         ? s->request->searches_max
                         : FILE_SEARCHES_MAX;
-    s->is_small = served_model_way(target.model) == MODEL_WAY_SENTENCE;
+    s->is_small = served_model_way(target.model) == MODEL_WAY_NONE;
     if (s->query.limit == 0 && s->is_small) {
         s->query.limit = SMALL_MODEL_HITS;
     }
@@ -368,7 +368,6 @@ enum shoal_err file_search_cite(struct file_search *s, struct slice text,
         .question = SLICE_LIT(""), /* Only the words of a file earn it a citation. */
         .passages = s->passages,
         .passages_len = s->passages_len,
-        .is_trusted = true,
         .memory = arena_array(call->arena, 1, sizeof(*r.memory)),
     };
     struct sentence_iter it = sentence_iter(text);

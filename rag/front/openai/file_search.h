@@ -1,5 +1,10 @@
 /* This is the tool file_search of a response.
  *
+ * A small model cannot choose a tool. So the stores are always searched for the user's last
+ * message, and the passages stand before it in the prompt. A capable model also gets a function by
+ * which it searches further. Citations do not rest on the model either: each sentence cites the
+ * passage that bears it out (rag/answer/verify.h).
+ *
  * Only a capable model can tell that the passages lack the answer. Any other writes only if `ask`
  * has one in a store. Otherwise it may call a function, or else the response abstains.
  *

@@ -265,7 +265,7 @@ const struct json_type store_hit_type = { JSON_MEMBERS(
     { JSON_FIELD_AS("file_id", struct store_hit, passage.document, store_file_id_type) },
     { JSON_FIELD_AS("filename", struct store_hit, passage.document, store_filename_type) },
     { JSON_FIELD("score", struct store_hit, passage.relevance),
-      .description = "The probability that it answers the query, from 0 to 1." },
+      .description = "How well it matches the query, from 0 to 1." },
     { JSON_FIELD_AS("attributes", struct store_hit, attributes, resource_map_type) }) };
 static const struct json_type result_type = {
     .size = sizeof(struct store_hit),

@@ -310,7 +310,7 @@ enum model_way exam_way(const struct exam_result *results, size_t len)
         all += results[i].fault.code != SHOAL_OK;
     }
     if (faults[EXAM_READING] > 1 || faults[EXAM_REFUSING] > 1) {
-        return MODEL_WAY_SENTENCE;
+        return MODEL_WAY_NONE;
     }
     return faults[EXAM_TOOLS] > 0 || all > 1 ? MODEL_WAY_PASSAGES : MODEL_WAY_TOOLS;
 }

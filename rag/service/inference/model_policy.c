@@ -327,7 +327,7 @@ static const struct json_key item_keys[] = {
 static const struct json_type item_type = { JSON_OBJECT_TYPE(struct exam_result, item_keys) };
 static const struct json_key report_keys[] = {
     { JSON_FIELD_ARRAY("items", struct exam_report, items, len, item_type),
-      .description = "The items so far. A model that gets `sentence` is not tested with tools." },
+      .description = "The items so far. A model that gets `none` is not tested with tools." },
     { JSON_FIELD("total", struct exam_report, total),
       .description = "How many items the test has." },
     { JSON_FIELD_POINTER("check", struct exam_report, stored, named_check_type),
@@ -353,7 +353,7 @@ static enum shoal_err ask_items(struct call *call, bool streams, struct exam_rep
     struct model_check *check = &out->named.check;
     uint64_t ms = 0;
     for (; out->len < EXAM_ITEMS_LEN &&
-           (exam_items[out->len].part != EXAM_TOOLS || check->way != MODEL_WAY_SENTENCE);
+           (exam_items[out->len].part != EXAM_TOOLS || check->way != MODEL_WAY_NONE);
          out->len++) {
         struct exam_result *result = &out->items[out->len];
         enum shoal_err rc = streams ? call_emit(call, out) : SHOAL_OK;

@@ -5,7 +5,6 @@
 #include "models/routing/alias_plan.h"
 #include "models/routing/model_fleet.h"
 #include "models/routing/model_price.h"
-#include "models/workers/model_ladder.h"
 #include "rag/parts.h"
 
 /* An error's text repeats at most so many bytes of a name. */
@@ -241,27 +240,6 @@ enum shoal_err models_get(struct call *call, struct slice name, struct model_ent
     }
     *out = *found;
     return SHOAL_OK;
-}
-
-const char *models_take_hint(struct call *call)
-{
-    struct model_list served;
-    struct model_advice *advice = arena_alloc(call->arena, sizeof(*advice));
-    if (advice == NULL ||
-        !model_fleet_take_advice(models_router(call), call->caller->kind != CALLER_OPERATOR,
-                                 advice) ||
-        list_served(call, 0, &served) != SHOAL_OK) {
-        return NULL;
-    }
-    /* The option would not replace an alias or a provider's default, nor improve on a good model.
-     */
-    const struct model_entry *now = find_default(&served);
-    const bool would_help = model_alias_find(call_map(call), SLICE_LIT(MODEL_ALIAS_DEFAULT)) ==
-                                NULL &&
-                            (now == NULL || (now->provider[0] == '\0' &&
-                                             served_model_way(now->served) == MODEL_WAY_SENTENCE));
-    return advice->is_choice || (would_help && model_ladder_claim_hint(advice)) ? advice->text
-                                                                                : NULL;
 }
 
 /* The name "default" means the default generator, with an alias and without. */

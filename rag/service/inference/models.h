@@ -43,10 +43,6 @@ struct model_router *models_router(struct call *call);
 SHOAL_MUST_CHECK enum shoal_err models_choose(struct call *call, enum model_kind kind,
                                               struct slice name, struct served_model *out);
 
-/* Returns what the operator's first answer tells about this machine's language model, in the call's
- * arena, or NULL. The caller must show it, since it is returned only once. */
-const char *models_take_hint(struct call *call);
-
 /* Returns whether an alias of models with this name would take the chats of a collection. */
 bool models_alias_hides(const struct catalog_map *m, struct slice name);
 /* Warns that it does, if there is such an alias. SHOAL_ENOMEM. */

@@ -558,10 +558,9 @@ static const struct json_key ask_keys[] = {
       .of = &efforts,
       .description =
           "When a language model writes the answer. `quick`: never. `auto`, the default: unless a "
-          "short fact or a calculation is verified, if the model has the answer mode `passages` or "
-          "`tools`. `thorough`: also then, and in any mode. A small model rewrites no code, steps, "
-          "lists or calculations. A capable one has tools, for 4 rounds or with `thorough` for "
-          "8." },
+          "quote or a calculation is verified; of a model without tools, only what the check "
+          "supports is shown. `thorough`: always, and with a mark behind each doubtful sentence. "
+          "A capable model has tools, for 4 rounds or with `thorough` for 8." },
     { JSON_FIELD("instructions", struct ask_body, ask.instructions), .take = take_question,
       .description = "Instructions for the language model. They follow the `instructions` in the "
                      "collection's metadata, and any system messages." },
@@ -572,7 +571,7 @@ static const struct json_key ask_keys[] = {
           "How many passages are retrieved; by default 5, and up to 40 for a capable model." },
     { TO_NUMBER("max_tokens", ask.max_tokens, ANSWER_TOKENS_MAX),
       .description = "The maximum number of tokens to generate; by default, and with 0, 2,048 for "
-                     "a capable model, otherwise 512, or 96 for a small model at a worker. A "
+                     "a capable model, and otherwise 512. A "
                      "provider's reasoning tokens do not count." },
     { TO_NUMBER("seed", ask.seed, UINT32_MAX),
       .description = "The language model's sampling seed; 0 by default." },
@@ -612,7 +611,6 @@ static bool emit(void *arg, const struct answer_event *event)
 {
     struct emitter *e = arg;
     if (event->kind == ANSWER_DONE) {
-        e->answer->hint = models_take_hint(e->call);
         e->answer->warning = e->call->warning;
     }
     e->rc = call_emit(e->call, event);
@@ -626,9 +624,6 @@ static enum shoal_err ask(struct call *call, const void *request, void *reply)
     struct emitter e = { .call = call, .answer = reply };
     const bool streams = body->stream || call->wants_events;
     const enum shoal_err rc = service_ask(call, &body->ask, streams ? emit : NULL, &e, reply);
-    if (rc == SHOAL_OK && !streams && call->method != NULL) { /* A tool of MCP would drop it. */
-        e.answer->hint = models_take_hint(call);
-    }
     return e.rc != SHOAL_OK && e.rc != SHOAL_ECANCELED ? e.rc : rc;
 }
 

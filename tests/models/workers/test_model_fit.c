@@ -36,7 +36,7 @@ static const char *choose(uint64_t budget, bool is_named, uint32_t context_token
         { .name = "g", .kind = MODEL_GENERATOR, .path = "10000" },
     };
     static char names[MODELS_MAX + 1];
-    const struct model_fit_config config = { budget, is_named, memory_of };
+    const struct model_fit_config config = { budget, is_named, .memory_of = memory_of };
     memcpy(models.files, all, sizeof(all));
     models.len = sizeof(all) / sizeof(all[0]);
     generator = (struct generator_config){ .context_tokens = context_tokens, .cache_bytes = CACHE };
@@ -81,7 +81,7 @@ static void test_models_go_in_the_order_of_their_worth(void **state)
 static void test_the_embedder_of_documents_is_counted(void **state)
 {
     (void)state;
-    const struct model_fit_config config = { 3500, false, memory_of };
+    const struct model_fit_config config = { 3500, false, .memory_of = memory_of };
     assert_string_equal(choose(config.budget_bytes, false, 0), "EKR");
     models.files[models.len++] =
         (struct listed_model){ .name = DOCUMENT_EMBEDDER, .kind = MODEL_EMBEDDER, .path = "1000" };

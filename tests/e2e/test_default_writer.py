@@ -1,0 +1,139 @@
+"""The default language model: who gets it, when it is fetched, and ready GGUF files. A tiny model
+at a mock hub stands in for it."""
+
+import contextlib
+import hashlib
+import json
+import shutil
+import urllib.parse
+import urllib.request
+
+import pytest
+from hub import Hub, tiny_llama
+from shoald import BIN, scaled, until
+from test_folder import HARBOUR, User
+
+WRITER = "ibm-granite/granite-3.3-2b-instruct"
+NAME = "granite-3.3-2b-instruct"
+ASK = ("ask", "./notes", HARBOUR)
+FETCHED_ONCE = "the language model that writes answers is fetched once"
+
+
+@pytest.fixture
+def hub():
+    with Hub({WRITER: tiny_llama(), "someone/Small": tiny_llama(layers=1)}) as made:
+        yield made
+        made.weights_given.set()
+
+
+@pytest.fixture
+def user(tmp_path, hub):
+    """Has a Shoal that has brought one embedder and a small language model."""
+    made = User(tmp_path.resolve())
+    listed = tmp_path / "models/models.json"
+    listed.write_text(json.dumps(json.loads(listed.read_text())[:1]))
+    (tmp_path / "bin").mkdir()
+    (tmp_path / "bin/shoal-extract").symlink_to(BIN.resolve() / "shoal-extract")
+    del made.env["SHOALD_MODELS"], made.env["SHOALD_EXIT_AFTER"]
+    made.env |= {"SHOAL_SHOALD": str(shutil.copy(BIN / "shoald", tmp_path / "bin")),
+                 "SHOALD_MODEL_MEMORY": "8000000000", "HF_ENDPOINT": hub.url}
+    made.run("model", "pull", "someone/Small", "--models", "models")
+    hub.asked.clear()
+    yield made
+    made.run("folders", "stop")
+
+
+@contextlib.contextmanager
+def console(user):
+    """Gives a function that sends requests with the console's key."""
+    with user.running("ui", "./notes") as ui:
+        url = urllib.parse.urlsplit(ui.stdout.readline().strip())
+        fields = {"Authorization": f"Bearer {url.fragment.removeprefix('key=')}",
+                  "Content-Type": "application/json"}
+
+        def post(path, **body):
+            path = path.format(url.query.removeprefix("collection="))
+            request = urllib.request.Request(f"http://{url.netloc}{path}",
+                                             json.dumps(body).encode(), fields)
+            with urllib.request.urlopen(request, timeout=scaled(60)) as reply:
+                return json.load(reply)
+
+        yield post
+
+
+def writer(post):
+    return post("/v1/chat/completions", model="default", max_tokens=1,
+                messages=[{"role": "user", "content": "Hi"}])["model"]
+
+
+def test_a_chat_begins_the_download_and_the_small_model_serves_until_it_ends(user, hub):
+    hub.weights_given.clear()
+    assert "at six" in user.run(*ASK, "--effort", "quick")[0] and not hub.asked
+    with console(user) as post:
+        assert writer(post) == "small"
+        until(hub.weights_asked.is_set)
+        answer = post("/v1/collections/{}/ask", question=HARBOUR, instructions="Hurry")["result"]
+        assert answer["awaits_model"] and not answer["generated"] and answer["sources"]
+        assert NAME in str(answer["notes"]) + answer.get("warning", "") and writer(post) == "small"
+        hub.weights_given.set()
+        until(lambda: writer(post) == NAME)
+    hub.asked.clear()
+    for mode, expected in ("off", "small"), ("on", NAME):
+        user.run("config", "set", "writer", mode)
+        with console(user) as post:
+            assert writer(post) == expected
+    assert not hub.asked
+
+
+def test_a_question_to_a_folder_waits_for_the_model_and_is_answered_once(user, hub):
+    out, err = user.run(*ASK, "--instructions", "Hurry", "--json")
+    events = [json.loads(line) for line in out.splitlines()]
+    assert FETCHED_ONCE in err and NAME in user.run("model", "list")[0]
+    assert [event["type"] for event in events].count("done") == 1 and "awaits_model" not in out
+
+
+def test_a_failed_download_leaves_the_passages_and_says_why(user, hub):
+    del hub.files[WRITER]
+    out, _ = user.run(*ASK, "--instructions", "Hurry")
+    assert "at six" in out and f"No language model has written this: {NAME}" in out
+
+
+@pytest.mark.parametrize("env", [{"SHOALD_WRITER": "off"}, {"SHOALD_MODEL_MEMORY": "3900000000"},
+                                 {"SHOALD_MODEL": "small"}])
+def test_it_is_not_fetched_if_it_is_off_has_no_room_or_another_is_named(user, hub, env):
+    user.env |= env
+    out, err = user.run(*ASK, "--effort", "thorough")
+    assert "at six" in out and "small has the answer mode `none`" in out
+    assert FETCHED_ONCE not in err and not hub.asked
+
+
+def test_the_settings_of_an_earlier_release_are_read(user, hub):
+    assert "on or off" in user.run("config", "set", "writer", "maybe", code=1)[1]
+    settings = user.home / ".config/shoal/settings"
+    settings.parent.mkdir(parents=True, exist_ok=True)
+    settings.write_text("larger-model = on\nmodel = best\n")
+    assert "at six" in user.run(*ASK, "--effort", "quick")[0]
+
+
+def test_a_ready_file_is_preferred_if_it_has_its_checksum(user, hub):
+    ready = (user.home / "models/small.gguf").read_bytes()
+    checksum = hashlib.sha256(ready).hexdigest()
+    hub.files["other/Ready"] = {"q4.gguf": ready}
+
+    def pull(reference, file, sha256):
+        hub.weights_asked.clear()
+        env = {"SHOAL_READY_GGUF": f"{WRITER} other/Ready/{file} {sha256}"}
+        _, err = user.run("model", "pull", reference, "--models", "pulled", env=env)
+        is_ready = (user.home / f"pulled/{NAME}.gguf").read_bytes() == ready
+        assert is_ready != hub.weights_asked.is_set()
+        return is_ready, "cannot be used" in err
+
+    assert pull(WRITER, "q4.gguf", checksum) == (True, False)
+    assert pull(WRITER, "q4.gguf", "0" * 64) == (False, True)
+    assert pull(WRITER, "gone.gguf", checksum) == (False, True)
+    assert pull(f"{WRITER}@main", "q4.gguf", checksum) == (False, False)
+    hub.files[f"{WRITER}-GGUF"] = {f"{NAME}-Q4_K_M.gguf": ready}
+    user.run("model", "pull", WRITER)
+    assert (user.home / f".local/share/shoal/models/{NAME}.gguf").read_bytes() == ready
+    _, err = user.run("model", "pull", WRITER, env={"SHOAL_READY_GGUF": "a b"}, code=1)
+    assert "SHOAL_READY_GGUF must be" in err
