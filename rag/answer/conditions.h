@@ -16,7 +16,7 @@
 #define SHOAL_RAG_ANSWER_CONDITIONS_H
 
 #include "rag/answer/answer.h"
-#include "rag/question/earlier.h"
+#include "rag/earlier.h"
 
 struct cited_evidence {
     const struct answer_sentence *sentences;

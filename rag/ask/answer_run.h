@@ -9,8 +9,8 @@
 #include "models/routing/model_router.h"
 #include "rag/answer/draft.h"
 #include "rag/ask/ask.h"
+#include "rag/earlier.h"
 #include "rag/question/answer_kind.h"
-#include "rag/question/earlier.h"
 #include "rag/retrieve/passages.h"
 
 #define ANSWER_BYTES_MAX (1u << 20)

@@ -11,7 +11,7 @@
 #include "models/routing/model_router.h"
 #include "query/query.h"
 #include "rag/compute/cited_cells.h"
-#include "rag/question/earlier.h"
+#include "rag/earlier.h"
 #include "rag/retrieve/provenance.h"
 #include "server/gateway/gateway.h"
 

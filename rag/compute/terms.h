@@ -6,7 +6,7 @@
 #define SHOAL_RAG_COMPUTE_TERMS_H
 
 #include "rag/compute/lexicon.h"
-#include "rag/question/earlier.h"
+#include "rag/earlier.h"
 #include "text/date.h"
 #include "text/number.h"
 

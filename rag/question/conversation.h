@@ -19,7 +19,7 @@
 #ifndef SHOAL_RAG_QUESTION_CONVERSATION_H
 #define SHOAL_RAG_QUESTION_CONVERSATION_H
 
-#include "rag/question/earlier.h"
+#include "rag/earlier.h"
 #include "rag/question/ellipsis.h"
 #include "slm/chat_types.h"
 

@@ -1,8 +1,8 @@
 /* Earlier questions: those of a conversation whose conditions may still hold.
  *
  * Threads: these are plain values. */
-#ifndef SHOAL_RAG_QUESTION_EARLIER_H
-#define SHOAL_RAG_QUESTION_EARLIER_H
+#ifndef SHOAL_RAG_EARLIER_H
+#define SHOAL_RAG_EARLIER_H
 
 #include "base/slice.h"
 
