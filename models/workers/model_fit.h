@@ -19,8 +19,8 @@
 #define MODEL_FIT_CONTEXT_MIN 2048
 
 struct model_fit_config {
-    uint64_t budget_bytes;                    /* for all models together */
-    bool is_generator_named;                  /* The first language model was asked for. */
+    uint64_t budget_bytes;   /* for all models together */
+    bool is_generator_named; /* The first language model was asked for. */
     struct model_memory (*memory_of)(const char *path);
     struct model_memory of_missing_generator; /* the first, if it has no file; zero: not known */
 };

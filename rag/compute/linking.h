@@ -36,8 +36,8 @@ static inline bool link_is_fragment(const struct link_candidate *c)
 struct link_candidates {
     struct link_candidate list[LINK_CANDIDATES_MAX];
     size_t len;
-    term_set in_names;  /* terms that the name of any column has */
-    term_set in_values; /* terms that any value has */
+    term_set in_names;   /* terms that the name of any column has */
+    term_set in_values;  /* terms that any value has */
     term_set are_values; /* joining words that are also all of a value, as "in" is of "IN" */
 };
 

@@ -7,11 +7,11 @@
 
 /* Each line has a repository, a file of its model, and that file's SHA-256. A file of the model's
  * own publisher may go without, and then has the checksum that the hub tells. */
-#define READY_FILES                                                                              \
-    GRANITE_SOURCE                                                                               \
-        " ibm-granite/granite-3.3-2b-instruct-GGUF/granite-3.3-2b-instruct-Q4_K_M.gguf\n"        \
-        "HuggingFaceTB/SmolLM3-3B "                                                              \
-        "ggml-org/SmolLM3-3B-GGUF/SmolLM3-Q4_K_M.gguf@4965cb60b150737b68a0408c36aeefb65078f894 " \
-        "8334b850b7bd46238c16b0c550df2138f0889bf433809008cc17a8b05761863e"
+#define GRANITE_FILE "ibm-granite/granite-3.3-2b-instruct-GGUF/granite-3.3-2b-instruct-Q4_K_M.gguf"
+#define SMOLLM3_LINE                                                                         \
+    "HuggingFaceTB/SmolLM3-3B "                                                              \
+    "ggml-org/SmolLM3-3B-GGUF/SmolLM3-Q4_K_M.gguf@4965cb60b150737b68a0408c36aeefb65078f894 " \
+    "8334b850b7bd46238c16b0c550df2138f0889bf433809008cc17a8b05761863e"
+#define READY_FILES GRANITE_SOURCE " " GRANITE_FILE "\n" SMOLLM3_LINE
 
 #endif

@@ -558,7 +558,7 @@ def test_a_refusal_outweighs_a_likely_draft_and_leaves_the_whole_context(ask, mo
     answer = ask("Can visitors use the showers?", effort="auto")
     prompt = provider.sent("chat/completions")[0]["messages"][-1]["content"]
     assert answer["answer"] == UNSURE
-    assert len(answer["passages"]) == len(re.findall(r"^\[\d+\] ", prompt, re.M)) > 5
+    assert len(answer["passages"]) == len(re.findall(r"^\[\d+\] ", prompt, re.MULTILINE)) > 5
 
 
 def test_the_model_is_asked_however_weak_the_hits_are(ask, model_says):

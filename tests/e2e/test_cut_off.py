@@ -96,7 +96,8 @@ def test_the_survivor_of_two_replicas_is_backed_up_and_a_lost_shard_is_named(tmp
         second.kill()
         until(lambda: first.call("POST", "/collections/two/snapshots")[0] == 200, [first])
         named = f"shard {remote['shard_id']} of `one` did not answer"
-        for status, answer in search(first, "one"), first.call("POST", "/collections/one/snapshots"):
+        snapshot = first.call("POST", "/collections/one/snapshots")
+        for status, answer in search(first, "one"), snapshot:
             assert status == 503 and named in str(answer) and "shard_missing" in str(answer)
         partial = first.call("POST", "/collections/one/points/query?partial=true", {"query": [1]})
         assert partial[1]["coverage"]["shards_missing"] == [remote["shard_id"]]

@@ -4,12 +4,11 @@ of a model for the machine, with given speeds."""
 import json
 import os
 import re
-import shutil
 import subprocess
 
 import pytest
 from provider import Provider, chunk, stream, whole
-from shoald import ALL_ROLES, BIN, MODELS, Shoald, link_models, until
+from shoald import BIN, Shoald, until
 
 CHECKS = "/v1/model-checks"
 LADDER = "The ladder is kept behind the green shed."

@@ -91,7 +91,8 @@ def test_changes_keep_other_lines_and_each_other(tmp_path):
         assert 'line 3: unknown option "thraeds"' in user.run(*words, code=1)[1]
     user.run("--dim", "2", "collection", "create", "books")
     user.run("config", "unset", "thraeds")
-    wanted = {"threads": "3", "model": "org/name", "embedder": "e", "models": str(user.home / "models")}
+    wanted = {"threads": "3", "model": "org/name", "embedder": "e",
+              "models": str(user.home / "models")}
     changes = [user.start("config", "set", name, value.removeprefix(f"{user.home}/"))
                for name, value in wanted.items()]
     assert all(change.communicate() and change.returncode == 0 for change in changes)

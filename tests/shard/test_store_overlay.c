@@ -434,7 +434,8 @@ static void *find_map(const struct side *s)
     assert_non_null(maps);
     while (start == NULL && fgets(line, sizeof(line), maps) != NULL) {
         if (strstr(line, s->dir.path) != NULL && strstr(line, " r--s 00000000 ") != NULL) {
-            start = (void *)(uintptr_t)strtoull(line, NULL, 16); /* NOLINT(performance-no-int-to-ptr) */
+            start = (void *)(uintptr_t)strtoull(line, NULL,
+                                                16); /* NOLINT(performance-no-int-to-ptr) */
         }
     }
     assert_int_equal(fclose(maps), 0);
