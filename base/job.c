@@ -45,18 +45,21 @@ static struct job_runner {
     int niceness; /* of the timer */
 } runner;
 
-/* A forked child has none of its parent's threads, so it starts without their jobs. */
+static struct job_runner unused_runner;
+
+/* A forked child has none of its parent's threads, so it starts without their jobs. It calls
+ * nothing for that, since a preloaded library may want a lock that one of those threads had. */
 static void reset_runner(void)
 {
-    runner = (struct job_runner){ .jobs = NULL };
-    mutex_init(&runner.mutex);
-    cond_init(&runner.sooner);
-    cond_init(&runner.shrunk);
+    runner = unused_runner;
 }
 
 static void init_runner(void)
 {
-    reset_runner();
+    mutex_init(&runner.mutex);
+    cond_init(&runner.sooner);
+    cond_init(&runner.shrunk);
+    unused_runner = runner;
     (void)pthread_atfork(NULL, NULL, reset_runner); /* It fails only without memory. */
 }
 

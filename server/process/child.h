@@ -11,7 +11,7 @@
 #include "base/err.h"
 #include "base/slice.h"
 
-#define CHILD_ARGS_MAX 48
+#define CHILD_ARGS_MAX 64
 #define CHILD_PAUSE_MS_MAX 30000
 /* From SIGTERM to SIGKILL. */
 #define CHILD_STOP_MS 2000
