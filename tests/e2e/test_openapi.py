@@ -115,7 +115,7 @@ def test_every_field_and_parameter_is_described(text):
 
 def test_the_default_length_of_an_answer_is_stated(api):
     header = (ROOT / "rag/answer/prompt.h").read_text()
-    tokens = re.search(r"PROMPT_ANSWER_TOKENS_DEFAULT (\d+)", header)[1]
+    tokens = re.search(r"PROMPT_WRITER_TOKENS_DEFAULT (\d+)", header)[1]
     for request, name in [("AskRequest", "max_tokens"), ("ChatRequest", "max_tokens"),
                           ("RespondRequest", "max_output_tokens")]:
         field = api.document["components"]["schemas"][request]["properties"][name]

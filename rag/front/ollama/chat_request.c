@@ -36,8 +36,8 @@ static const struct json_key options_keys[] = {
     OPENAI_SAMPLING_KEYS,
     { OPENAI_INTEGER("num_predict", take_num_predict),
       .description = "The maximum number of tokens to generate. By default, and if negative, it is "
-                     "512 at a worker and unlimited at a provider; a collection gets 96 from a "
-                     "worker, 512 from a provider and 2,048 from a capable model." },
+                     "512 at a worker and unlimited at a provider; a collection gets 512, or "
+                     "2,048 from a capable model." },
     { OPENAI_INTEGER("seed", take_seed),
       .description = "The sampling seed; random by default, and if negative." },
     { OPENAI_INTEGER("repeat_last_n", take_repeat_last_n),

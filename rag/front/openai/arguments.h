@@ -118,8 +118,7 @@ extern const struct json_type openai_unused_type, openai_empty_type, openai_fals
     { OPENAI_INTEGER("max_tokens", openai_take_max_tokens),                                        \
       .description = "The most tokens of an answer, up to 1,000,000. A completion has 16 by "      \
                      "default. A chat, and -1, have 512 at a worker and no bound at a provider; "  \
-                     "a collection has 96 from a worker, 512 from a provider and 2,048 from a "    \
-                     "capable model." },                                                           \
+                     "a collection has 512, or 2,048 from a capable model." },                    \
     { OPENAI_INTEGER("n_predict", openai_take_max_tokens),                                         \
       .description = "Another name for `max_tokens`." },                                           \
     { JSON_FIELD_OPT("n", struct chat_request, n), .min = 1, .max = CHAT_CHOICES_MAX,              \

@@ -310,8 +310,8 @@ static const struct json_key request_keys[] = {
       .description = "The system message." },
     { OPENAI_INTEGER("max_output_tokens", openai_take_max_tokens),
       .description = "The maximum number of tokens to generate, up to 1,000,000. By default it is "
-                     "512 at a worker and unlimited at a provider; a collection gets 96 from a "
-                     "worker, 512 from a provider and 2,048 from a capable model." },
+                     "512 at a worker and unlimited at a provider; a collection gets 512, or "
+                     "2,048 from a capable model." },
     { JSON_BY("reasoning", take_reasoning), .type = &object_type,
       .description = "A provider gets its `effort`. Elsewhere it has no effect." },
     OPENAI_SAMPLING_KEYS,
