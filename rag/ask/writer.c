@@ -45,8 +45,7 @@ bool answer__choose_writer(struct answer_run *a)
     }
     const bool writes = served_model_way(out) != MODEL_WAY_NONE;
     if (!writes && (r->effort == ASK_EFFORT_THOROUGH || r->model.len > 0)) {
-        (void)err_set(&a->text_trouble, SHOAL_EINVAL, "%s has the answer mode `none`",
-                      out->name);
+        (void)err_set(&a->text_trouble, SHOAL_EINVAL, "%s has the answer mode `none`", out->name);
     }
     return writes;
 }
