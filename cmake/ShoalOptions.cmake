@@ -14,12 +14,13 @@ option(SHOAL_QUICK "Only what a first answer needs, with the search engine unopt
 option(SHOAL_FUZZ "Build the libFuzzer targets (needs clang)" OFF)
 option(SHOAL_WERROR "Warnings are errors, as in CI" OFF)
 
-set(CMAKE_C_STANDARD 17)
+set(CMAKE_C_STANDARD 23)
 set(CMAKE_C_STANDARD_REQUIRED ON)
 set(CMAKE_C_EXTENSIONS OFF)
-set(CMAKE_CXX_STANDARD 17)
+set(CMAKE_CXX_STANDARD 23)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
+set(CMAKE_CXX_SCAN_FOR_MODULES OFF) # There are none.
 set(CMAKE_POSITION_INDEPENDENT_CODE ON)
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 set(CMAKE_RUNTIME_OUTPUT_DIRECTORY "${SHOAL_OUTPUT_DIR}/bin")
@@ -72,7 +73,7 @@ if(CMAKE_SYSTEM_PROCESSOR STREQUAL "aarch64")
     # data needs it.
     target_compile_options(shoal_flags INTERFACE -march=armv8-a -fsigned-char)
 else()
-    target_compile_options(shoal_flags INTERFACE -msse4.2 -mpopcnt -mcx16 -msahf)
+    target_compile_options(shoal_flags INTERFACE -march=x86-64-v2)
 endif()
 
 if(SHOAL_SANITIZE)

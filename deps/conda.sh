@@ -2,13 +2,14 @@
 # Tools and libraries from conda-forge, in an environment in the cache. tools.sh calls it.
 #
 #   conda.sh all          compilers and libraries; the cache's tools/ becomes a link to them
-#   conda.sh PROGRAM...   only cargo, cmake or both, as links in tools/bin
+#   conda.sh PROGRAM...   only some of c++, cmake, node and python3, in tools/bin
 #
 # Programs that are built with `all` load their libraries from that environment.
 # shellcheck source=deps/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
 
-RUST=rust=1.89
+declare -rA PACKAGE_OF=([c++]="gxx_impl_linux-${HOSTTYPE#x86_}=16" [cmake]='cmake>=4.4'
+    [node]='nodejs>=26' [python3]="python=$PYTHON_VERSION")
 
 # conda-forge has Snowball's C library only within PyStemmer's module, which exports its functions.
 # They never call Python, so empty symbols stand in for the interpreter.
@@ -18,6 +19,17 @@ provide_stemmer() {
         cc -shared -fPIC -x c - -o "$stubs"
     echo "INPUT(\"${module[0]}\" \"$stubs\")" >"$FINAL/lib/libstemmer.so"
     cp "$DEPS_DIR/libstemmer.h" "$FINAL/include"
+}
+
+# The compilers work with the system's headers and libraries, as the system's own would.
+wrap_compilers() {
+    local name own=$HOSTTYPE-linux-gnu
+    mkdir -p "$TOOLS_DIR/bin"
+    for name in cc c++ gcc g++; do
+        printf '#!/bin/sh\nexec "%s" --sysroot=/ -B/usr/lib/%s -idirafter /usr/include/%s "$@"\n' \
+            "$FINAL/bin/$HOSTTYPE-conda-linux-gnu-$name" "$own" "$own" >"$TOOLS_DIR/bin/$name"
+        chmod +x "$TOOLS_DIR/bin/$name"
+    done
 }
 
 fill() {
@@ -39,16 +51,21 @@ create() {
 if [ "${1:?usage: conda.sh all | PROGRAM...}" = all ]; then
     mapfile -t PACKAGES < <(awk '!/^#/ { for (i = 4; i <= NF && $i != "#"; i++) print $i }' \
         "$DEPS_DIR/packages.txt")
-    PACKAGES=("${PACKAGES[@]/TARGET/${HOSTTYPE#x86_}}" "$RUST")
+    PACKAGES=("${PACKAGES[@]/TARGET/${HOSTTYPE#x86_}}")
 else
-    PACKAGES=("${@/#cargo/$RUST}")
+    PACKAGES=()
+    for program in "$@"; do
+        PACKAGES+=("${PACKAGE_OF[$program]}")
+    done
 fi
 KEY=$(key_of 1 "${PACKAGES[@]}" "$(cat "$DEPS_DIR/libstemmer.h")")
 FINAL=$SHOAL_CACHE/conda-$KEY
 [ -f "$FINAL/ready" ] || with_lock "conda-$KEY" create "$1"
 if [ "$1" != all ]; then
-    [[ " $* " != *" cargo "* ]] || link_tools "$FINAL/bin" cargo rustc
     [[ " $* " != *" cmake "* ]] || link_tools "$FINAL/bin" cmake ctest cpack
+    [[ " $* " != *" node "* ]] || link_tools "$FINAL/bin" node npm
+    [[ " $* " != *" python3 "* ]] || link_tools "$FINAL/bin" python3 "python$PYTHON_VERSION"
+    [[ " $* " != *" c++ "* ]] || wrap_compilers
 elif [ ! "$TOOLS_DIR" -ef "$FINAL" ]; then
     rm -rf "$TOOLS_DIR"
     ln -s "$FINAL" "$TOOLS_DIR"

@@ -19,20 +19,23 @@ DEPS_DIR=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 SHOAL_CACHE=${SHOAL_CACHE:-${XDG_CACHE_HOME:-$HOME/.cache}/shoal}
 SHOAL_CORE=${SHOAL_CORE:-OFF}
 SHOAL_QUICK=${SHOAL_QUICK:-OFF}
-SHOAL_PYTHON=${SHOAL_PYTHON:-python3}
 SHOAL_CC=${SHOAL_CC:-cc}
 SHOAL_CXX=${SHOAL_CXX:-c++}
 SHOAL_CROSS=${SHOAL_CROSS:-} # the target of a cross build, as arm.sh sets it
 # Everything is compiled for the oldest CPUs. Kernels for newer ones are chosen at the start.
 case ${SHOAL_CROSS:-$HOSTTYPE} in
 aarch64*) LOWEST_LEVEL=-march=armv8-a ;;
-*) LOWEST_LEVEL="-msse4.2 -mpopcnt -mcx16 -msahf" ;; # x86-64-v2, a name that GCC 10 lacks
+*) LOWEST_LEVEL=-march=x86-64-v2 ;;
 esac
 # Tools that the system lacks (tools.sh). It is a link if the libraries are there as well.
 TOOLS_DIR=$SHOAL_CACHE/tools
 [[ :$PATH: == *":$TOOLS_DIR/bin:"* ]] || PATH=$TOOLS_DIR/bin:$PATH
 # rustup's own set-up of the path takes effect only in a new shell.
 [ ! -x "${HOME:-}/.cargo/bin/cargo" ] || command -v cargo >/dev/null || PATH+=:$HOME/.cargo/bin
+PEERS_PYTHON=3.13 # for bench/optional.txt: ScaNN has no build for a later one
+# Ray has no build for a later Python.
+PYTHON_VERSION=$(<"$DEPS_DIR/../.python-version")
+SHOAL_PYTHON=${SHOAL_PYTHON:-$(type -P "python$PYTHON_VERSION" || echo python3)}
 
 . "$DEPS_DIR/plan.sh"
 

@@ -9,6 +9,8 @@
 #   peers.sh chroma         prints a Python environment with its server
 #   peers.sh weaviate       prints a directory with weaviate-server, where there is Go
 #   peers.sh llama_server   prints one with llama-server, from the sources of Shoal's llama.cpp
+#   peers.sh python         prints one with bin/python, the last for which ScaNN has a wheel, where
+#                           there is micromamba
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
 
 # Whose sources are recent enough; the binaries are of the release that this machine runs.
@@ -64,6 +66,10 @@ make_opensearch() {
     "$SHOAL_PYTHON" -m zipfile -e "$plugin" "$PARTIAL/libexec/opensearch/plugins/opensearch-knn"
 }
 
+make_python() {
+    micromamba create -y -p "$PARTIAL" -c conda-forge "python=$PEERS_PYTHON"
+}
+
 make_weaviate() {
     GOBIN="$PARTIAL" go install "github.com/weaviate/weaviate/cmd/weaviate-server@$WEAVIATE"
 }
@@ -94,9 +100,10 @@ case $NAME in
 redis | pgvector) VERSION=$SUITE ;;
 opensearch) VERSION=$OPENSEARCH ;;
 weaviate) VERSION=$WEAVIATE ;;
+python) VERSION=$PEERS_PYTHON ;;
 llama_server) VERSION=$(cat "$DEPS_DIR"/{llama.txt,llama/server/CMakeLists.txt}) ;;
 chroma) exec "$DEPS_DIR/venv.sh" build "$DEPS_DIR/../bench/chroma.txt" ;;
-*) die "usage: peers.sh redis|pgvector|opensearch|chroma|weaviate|llama_server" ;;
+*) die "usage: peers.sh redis|pgvector|opensearch|chroma|weaviate|llama_server|python" ;;
 esac
 KEY=$(key_of 1 "$VERSION" "$(host_instructions)" "$(compiler_version)")
 FINAL="$SHOAL_CACHE/$NAME-$KEY"

@@ -5,9 +5,8 @@
 # shellcheck source=deps/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
 
-CARGO_MIN=1.85
-declare -rA OLDEST=([c++]=10.0 [cmake]=3.22 [cargo]=$CARGO_MIN [ninja]=1.10 [pkg-config]=0.29
-    [python3]=3.9)
+declare -rA OLDEST=([c++]=16.0 [cmake]=4.4 [cargo]=1.100 [ninja]=1.10 [pkg-config]=0.29
+    [python3]=$PYTHON_VERSION)
 
 is_at_least() {
     printf '%s\n' "$2" "$1" | sort -CV
@@ -48,11 +47,11 @@ lacking_optional() {
     done < <(needed_packages "$DEPS_DIR/packages.txt")
 }
 
-# install_for <what is lacking> [<package>]: what apt refuses is reported with the rest, at the end.
+# install_for <what is lacking>: what apt refuses is reported with the rest, at the end.
 install_for() {
     needed_packages "$DEPS_DIR/packages.txt" |
         awk 'NR == FNR { lacks[$1]; next } $2 in lacks { print $1 }' <(echo "$1") - |
-        xargs "$DEPS_DIR/apt.sh" install ${2:+"$2"} || true
+        xargs "$DEPS_DIR/apt.sh" install || true
 }
 
 # may_use_apt <what is lacking>: sudo asks for a password only if the build depends on it.
@@ -61,28 +60,10 @@ may_use_apt() {
     may_install_unasked || { [ -n "$1" ] && command -v sudo >/dev/null && sudo -v; }
 }
 
-# Prints apt's package of a cargo that is new enough. Debian 12 has one for building browsers.
-# Ubuntu's have their version in the name, and only those leave an installed cargo alone.
-cargo_package() {
-    local package version packages
-    mapfile -t packages < <(apt-cache pkgnames cargo-1. | grep -xE 'cargo-[0-9.]+' | sort -V)
-    command -v cargo >/dev/null || packages=(cargo cargo-web "${packages[@]}")
-    for package in "${packages[@]}"; do
-        version=$(LC_ALL=C apt-cache policy "$package" | awk '$1 == "Candidate:" { print $2 }')
-        if [[ $version == [0-9]* ]] && is_at_least "$version" "$CARGO_MIN"; then
-            echo "$package"
-            return
-        fi
-    done
-}
-
 # Programs come first, since only a compiler can tell which libraries are there.
 install_by_apt() {
-    local cargo=
     "$DEPS_DIR/apt.sh" update
-    [ -z "$(lacking_program cargo)" ] || cargo=$(cargo_package)
-    install_for "$(lacking_programs)" "$cargo"
-    [[ $cargo != cargo-1.* ]] || link_tools "/usr/lib/rust-${cargo#cargo-}/bin" cargo rustc
+    install_for "$(lacking_programs)"
     install_for "$("$DEPS_DIR/probe.sh" && lacking_optional)"
 }
 
@@ -92,8 +73,8 @@ refuse() {
         { print "    " $0 ($2 == "with" ? " (Debian: " package[$1] ")" : "") }' \
         "$DEPS_DIR/packages.txt" - <<<"$1" >&2
     [[ $1 != *" with -"* ]] || say "The compiler's messages are in $SHOAL_CACHE/logs/probe.log."
-    say "Install micromamba or conda, and the build takes these from conda-forge, without root."
-    say "Or install them yourself: a current cargo comes from rustup, and CMake from pip."
+    say "A current cargo comes from rustup. With micromamba or conda, the build takes the rest from"
+    say "conda-forge, without root."
     exit 1
 }
 
@@ -104,8 +85,9 @@ if may_use_apt "$lacks" && [ ! -L "$TOOLS_DIR" ] && [ -n "$lacks$(lacking_option
     install_by_apt
     lacks=$(lacking)
 fi
-if [ -n "$lacks" ] && [ -n "$(conda_program)" ]; then
-    if grep -qvE '^(cargo|cmake) ' <<<"$lacks"; then
+# conda-forge's Rust is too old.
+if [ -n "$lacks" ] && [ -n "$(conda_program)" ] && ! grep -q '^cargo ' <<<"$lacks"; then
+    if grep -qvE '^(cmake|c\+\+|python3) ' <<<"$lacks"; then
         "$DEPS_DIR/conda.sh" all
     else
         cut -d' ' -f1 <<<"$lacks" | xargs "$DEPS_DIR/conda.sh"

@@ -9,7 +9,8 @@ set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 venv=$(deps/venv.sh build bench/requirements.txt)
 more=()
-if optional=$(deps/venv.sh build bench/optional.txt); then
+if python=$(deps/peers.sh python) &&
+    optional=$(SHOAL_PYTHON=$python/bin/python deps/venv.sh build bench/optional.txt); then
     more=(--optional-python "$optional/bin/python")
 else
     echo "bench: the peers of bench/optional.in cannot be installed here and are left out" >&2

@@ -109,8 +109,7 @@ finish() {
 python_packages() {
     local file
     for file in tests/requirements.txt tests/e2e/clients/{client_1_21,browser}.txt "$@"; do
-        [[ $file == *client_1_21* && $(deps/venv.sh version) == 3.10 ]] ||
-            deps/venv.sh build "$file" >/dev/null || return 1
+        deps/venv.sh build "$file" >/dev/null || return 1
     done
     python=$(deps/venv.sh path tests/requirements.txt)/bin/python
 }

@@ -11,7 +11,7 @@ export SHOAL_SYSROOT
 OUT=$PWD/build/arm64
 
 compile() {
-    aarch64-linux-gnu-gcc --sysroot="$SHOAL_SYSROOT" -std=c17 -O2 -D_GNU_SOURCE -I. \
+    aarch64-linux-gnu-gcc --sysroot="$SHOAL_SYSROOT" -std=c2x -O2 -D_GNU_SOURCE -I. \
         -Wall -Wextra -Wpedantic -Wshadow -Wconversion -Werror "$@" \
         "$OUT/base/libshoal_base.a" -Wl,--gc-sections -lm
 }

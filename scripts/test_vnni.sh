@@ -7,7 +7,7 @@ cd "$(dirname "${BASH_SOURCE[0]}")/.."
 deps/apt.sh apt_vnni.txt
 mkdir -p build/vnni
 compile() {
-    cc -std=c17 -O2 -D_GNU_SOURCE -I. -Wno-psabi -ffunction-sections -fsanitize=alignment \
+    cc -std=c23 -O2 -D_GNU_SOURCE -I. -Wno-psabi -ffunction-sections -fsanitize=alignment \
         -fno-sanitize-recover=all "$@"
 }
 # SIMDe writes a fused multiply-add as a product and a sum, which the compiler must fuse again.

@@ -22,6 +22,7 @@ from pathlib import Path
 
 import tree
 
+TIDY = "clang-tidy-22"
 BUILD = tree.ROOT / "build" / "clang"
 # tests/e2e/client_library.c is no part of the build: a user's program, it wants shoal.h alone.
 INCLUDES = [f"-I{tree.ROOT}/client", f"-I{tree.ROOT}/tests/lint"]
@@ -35,8 +36,8 @@ def run(command: list[str], cwd: Path = tree.ROOT) -> subprocess.CompletedProces
 @functools.cache
 def rules(folder: Path) -> bytes:
     """What decides on findings beside the code. A folder may have a .clang-tidy of its own."""
-    config = run(["clang-tidy", "--dump-config", folder / "any.c", "--"]).stdout
-    version = run(["clang-tidy", "--version"]).stdout
+    config = run([TIDY, "--dump-config", folder / "any.c", "--"]).stdout
+    version = run([TIDY, "--version"]).stdout
     return re.sub(rb"(?m)^(User| *Host CPU):.*", b"", version + config)
 
 
@@ -99,7 +100,7 @@ def tidy(path: Path, judged: set[Path], entries: list[dict], clean: Path) -> str
         return ""
     extra = [f"--extra-arg={word}" for word in INCLUDES]
     files = json.dumps([{"name": str(tree.ROOT / file)} for file in judged])
-    done = run(["clang-tidy", "-p", BUILD, *extra, f"--line-filter={files}", "--quiet", path])
+    done = run([TIDY, "-p", BUILD, *extra, f"--line-filter={files}", "--quiet", path])
     if done.returncode != 0:
         return (done.stdout or done.stderr).decode()
     if now is not None:

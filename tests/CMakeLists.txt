@@ -271,15 +271,7 @@ endforeach()
 execute_process(
     COMMAND "${CMAKE_SOURCE_DIR}/deps/npm.sh" path "${CMAKE_CURRENT_SOURCE_DIR}/e2e/clients/js"
     OUTPUT_VARIABLE SHOAL_TEST_NPM OUTPUT_STRIP_TRAILING_WHITESPACE COMMAND_ERROR_IS_FATAL ANY)
-execute_process(COMMAND "${CMAKE_SOURCE_DIR}/deps/venv.sh" version
-    OUTPUT_VARIABLE python_version OUTPUT_STRIP_TRAILING_WHITESPACE COMMAND_ERROR_IS_FATAL ANY)
 function(shoal_client_test name file requirements)
-    if(requirements MATCHES client_1_21 AND python_version VERSION_LESS 3.11)
-        add_test(NAME clients_${name} ${ARGN}
-            COMMAND printf "SKIPPED qdrant-client 1.21 needs Python 3.11\\n1 skipped in 0.00s\\n")
-        set_tests_properties(clients_${name} PROPERTIES LABELS clients)
-        return()
-    endif()
     execute_process(
         COMMAND "${CMAKE_SOURCE_DIR}/deps/venv.sh" path "${CMAKE_CURRENT_SOURCE_DIR}/${requirements}"
         OUTPUT_VARIABLE venv OUTPUT_STRIP_TRAILING_WHITESPACE COMMAND_ERROR_IS_FATAL ANY)

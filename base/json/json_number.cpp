@@ -3,47 +3,6 @@
 
 #include <charconv>
 
-#if defined(_GLIBCXX_RELEASE) && _GLIBCXX_RELEASE < 11
-// The library of GCC 10 converts only integers. The C library gives the same text, more slowly.
-#include <algorithm>
-#include <clocale>
-#include <cstdio>
-#include <cstdlib>
-#include <cstring>
-
-namespace
-{
-
-const locale_t c_locale = newlocale(LC_ALL_MASK, "C", nullptr);
-
-template <typename T>
-size_t print(T v, char *out)
-{
-    char fixed[JSON_NUMBER_MAX];
-    const locale_t before = uselocale(c_locale);
-    int decimals = -1;
-    int len = 0;
-    do {
-        len = snprintf(out, JSON_NUMBER_MAX, "%.*e", ++decimals, double{ v });
-    } while ((sizeof(v) == sizeof(float) ? strtof(out, nullptr) : strtod(out, nullptr)) != v);
-    decimals -= static_cast<int>(strtol(strchr(out, 'e') + 1, nullptr, 10));
-    const int fixed_len = snprintf(fixed, sizeof(fixed), "%.*f", std::max(decimals, 0),
-                                   double{ v });
-    uselocale(before);
-    if (fixed_len <= len) {
-        memcpy(out, fixed, sizeof(fixed));
-    }
-    return static_cast<size_t>(std::min(len, fixed_len));
-}
-
-double parse(char *text, size_t len)
-{
-    text[len] = '\0';
-    return strtod_l(text, nullptr, c_locale);
-}
-
-} // namespace
-#else
 namespace
 {
 
@@ -61,7 +20,6 @@ double parse(const char *text, size_t len)
 }
 
 } // namespace
-#endif
 
 extern "C" size_t json_number_f64(double v, char out[JSON_NUMBER_MAX])
 {

@@ -1,5 +1,5 @@
 module limits_go
 
-go 1.21
+go 1.27
 
-require golang.org/x/time v0.10.0
+require golang.org/x/time v0.16.0

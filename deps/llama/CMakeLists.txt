@@ -2,7 +2,7 @@
 #
 #   without LLAMA_CORE   libllama, and ggml with its CPU backend for the oldest CPUs
 #   with it              the extras: the chat library, and the CPU backend for every level
-cmake_minimum_required(VERSION 3.22)
+cmake_minimum_required(VERSION 4.4)
 project(shoal_llama LANGUAGES C CXX)
 
 set(LLAMA_SOURCE "" CACHE PATH "The root of llama.cpp's source tree")

@@ -7,7 +7,7 @@ list(FILTER files INCLUDE REGEX "\\.cpp$")
 list(REMOVE_ITEM files llama-quant.cpp)
 take(families files "/models/")
 list(TRANSFORM files PREPEND "${LLAMA_SOURCE}/src/")
-take(clashing families "/models/deepseek[^/]*$")
+take(clashing families "/models/(deepseek[^/]*|lfm2\\.cpp)$")
 take(loading files
     "/(llama|llama-(adapter|arch|chat|mmap|model|model-loader|model-saver)|unicode-data)\\.cpp$")
 take(tokens files "/llama-(batch|context|graph|kv-cache|sampler|vocab)\\.cpp$")

@@ -1,6 +1,6 @@
 # FAISS, Mbed TLS and NNG out of the crates that carry their sources. Of each only what Shoal calls
 # is compiled, which takes a fifth of the time that the crates' own builds take. native.sh runs it.
-cmake_minimum_required(VERSION 3.22)
+cmake_minimum_required(VERSION 4.4)
 project(shoal_native LANGUAGES C CXX)
 
 set(FAISS_SOURCE "" CACHE PATH "The root of FAISS's source tree")

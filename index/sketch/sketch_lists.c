@@ -1,7 +1,6 @@
 #include "index/sketch/sketch_lists.h"
 
 #include "base/mem.h"
-#include "base/shuffle.h"
 #include "index/index_ops.h"
 #include "index/kernel/clones.h"
 #include "index/spill.h"
@@ -221,8 +220,8 @@ CLONED static float widest_four(const float *own, size_t bytes, float *sum_out)
         eight_ints bits;
         memcpy(&bits, own + 2 * FOUR * b, sizeof(bits));
         eight width = (eight)(bits & INT32_MAX);
-        width += SHUFFLE(width, width, 1, 0, 3, 2, 5, 4, 7, 6);
-        width += SHUFFLE(width, width, 2, 3, 0, 1, 6, 7, 4, 5);
+        width += __builtin_shufflevector(width, width, 1, 0, 3, 2, 5, 4, 7, 6);
+        width += __builtin_shufflevector(width, width, 2, 3, 0, 1, 6, 7, 4, 5);
         const eight_ints wider = (eight_ints)width > widest;
         widest = (wider & (eight_ints)width) | (~wider & widest);
         sum += width;
@@ -247,7 +246,7 @@ CLONED static void write_products(const float *own, size_t fours, float per_unit
         const bytes32 low = (bytes32) __builtin_convertvector(sums * per_unit + 0.5f, eight_ints);
         const bytes32 high = (bytes32) __builtin_convertvector((sums + v[3]) * per_unit + 0.5f,
                                                                eight_ints);
-        const bytes32 twice = SHUFFLE(low, high, 0, 4, 8, 12, 16, 20, 24, 28, 32, 36, 40, 44, 48,
+        const bytes32 twice = __builtin_shufflevector(low, high, 0, 4, 8, 12, 16, 20, 24, 28, 32, 36, 40, 44, 48,
                                       52, 56, 60, 0, 4, 8, 12, 16, 20, 24, 28, 32, 36, 40, 44, 48,
                                       52, 56, 60);
         memcpy(products + pq_products_at(f / 2, f % 2), &twice, sizeof(twice));

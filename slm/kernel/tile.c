@@ -4,17 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#if TILE_HAS_AVX_VNNI
-#include <cpuid.h>
-
-/* The CPU is asked directly, since clang 14 has no word for this feature. */
-static bool has_avx_vnni(void)
-{
-    unsigned eax = 0;
-    unsigned unused = 0;
-    return __get_cpuid_count(7, 1, &eax, &unused, &unused, &unused) != 0 && (eax & 1u << 4) != 0;
-}
-#elif defined(__aarch64__)
+#if defined(__aarch64__)
 #include <sys/auxv.h>
 #endif
 
@@ -28,11 +18,9 @@ const struct tile_kernels *tile_kernels_at(size_t level)
     }
     if (__builtin_cpu_supports("avx2") && __builtin_cpu_supports("fma")) {
         levels[len++] = &tile__avx2;
-#if TILE_HAS_AVX_VNNI
-        if (has_avx_vnni()) {
+        if (__builtin_cpu_supports("avxvnni")) {
             levels[len++] = &tile__avx_vnni;
         }
-#endif
     }
     if (__builtin_cpu_supports("avx512bw")) {
         levels[len++] = &tile__avx512;

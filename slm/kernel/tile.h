@@ -144,13 +144,6 @@ static inline size_t tile_scratch_bytes(size_t cols)
     return cols * (TILE_BLOCK + sizeof(float));
 }
 
-/* GCC knows AVX-VNNI from version 11 on. With an older one, such CPUs run the level below. */
-#if defined(__x86_64__) && (defined(__clang__) || __GNUC__ >= 11)
-#define TILE_HAS_AVX_VNNI 1
-#else
-#define TILE_HAS_AVX_VNNI 0
-#endif
-
 /* The levels, for tile.c. */
 extern const struct tile_kernels tile__plain;
 extern const struct tile_kernels tile__ssse3;

@@ -1,7 +1,7 @@
 /* The tile kernels for AVX2 with VNNI. */
 #include "slm/kernel/tile.h"
 
-#if TILE_HAS_AVX_VNNI
+#if defined(__x86_64__)
 #define LANES 8
 #define TARGET __attribute__((target("avx2,fma,f16c,avxvnni")))
 

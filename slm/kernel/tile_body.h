@@ -13,7 +13,6 @@
 #ifndef SHOAL_SLM_KERNEL_TILE_BODY_H
 #define SHOAL_SLM_KERNEL_TILE_BODY_H
 
-#include "base/shuffle.h"
 #include "slm/kernel/tile_types.h"
 
 #include <assert.h>
@@ -58,14 +57,14 @@ INLINE void transpose(const float *from, size_t from_stride, float *to, size_t t
     const four b = *(const four *)(from + from_stride);
     const four c = *(const four *)(from + 2 * from_stride);
     const four d = *(const four *)(from + 3 * from_stride);
-    const four ab_low = SHUFFLE(a, b, 0, 4, 1, 5);
-    const four cd_low = SHUFFLE(c, d, 0, 4, 1, 5);
-    const four ab_high = SHUFFLE(a, b, 2, 6, 3, 7);
-    const four cd_high = SHUFFLE(c, d, 2, 6, 3, 7);
-    *(four *)to = SHUFFLE(ab_low, cd_low, 0, 1, 4, 5);
-    *(four *)(to + to_stride) = SHUFFLE(ab_low, cd_low, 2, 3, 6, 7);
-    *(four *)(to + 2 * to_stride) = SHUFFLE(ab_high, cd_high, 0, 1, 4, 5);
-    *(four *)(to + 3 * to_stride) = SHUFFLE(ab_high, cd_high, 2, 3, 6, 7);
+    const four ab_low = __builtin_shufflevector(a, b, 0, 4, 1, 5);
+    const four cd_low = __builtin_shufflevector(c, d, 0, 4, 1, 5);
+    const four ab_high = __builtin_shufflevector(a, b, 2, 6, 3, 7);
+    const four cd_high = __builtin_shufflevector(c, d, 2, 6, 3, 7);
+    *(four *)to = __builtin_shufflevector(ab_low, cd_low, 0, 1, 4, 5);
+    *(four *)(to + to_stride) = __builtin_shufflevector(ab_low, cd_low, 2, 3, 6, 7);
+    *(four *)(to + 2 * to_stride) = __builtin_shufflevector(ab_high, cd_high, 0, 1, 4, 5);
+    *(four *)(to + 3 * to_stride) = __builtin_shufflevector(ab_high, cd_high, 2, 3, 6, 7);
 }
 
 TARGET static void from_rows(const float *rows, size_t stride, size_t len, size_t features,

@@ -102,7 +102,7 @@ def test_an_installed_core_serves_a_program_and_refuses_its_documents(tmp_path: 
     run("cmake", "--install", build, "--prefix", prefix, "--component", "core")
     assert {path.name for path in prefix.glob("bin/*")} == {"shoal", "shoald"}
     assert not list(prefix.glob("libexec/*"))
-    (tmp_path / "CMakeLists.txt").write_text(f"""cmake_minimum_required(VERSION 3.22)
+    (tmp_path / "CMakeLists.txt").write_text(f"""cmake_minimum_required(VERSION 4.4)
         project(user C)
         find_package(shoal REQUIRED)
         add_executable(user "{ROOT}/tests/e2e/core_user.c")

@@ -2,7 +2,7 @@
 //!
 //! Encodings are known by the numbers of Windows' code pages, which every one of them has.
 
-use chardetng::EncodingDetector;
+use chardetng::{EncodingDetector, Iso2022JpDetection, Utf8Detection};
 use encoding_rs::*;
 use oem_cp::code_table::DECODING_TABLE_CP_MAP;
 use std::ffi::c_void;
@@ -81,7 +81,7 @@ impl CSlice {
         if self.data.is_null() {
             return &[];
         }
-        slice::from_raw_parts(self.data, self.len)
+        unsafe { slice::from_raw_parts(self.data, self.len) }
     }
 }
 
@@ -135,9 +135,9 @@ fn is_dos(page: u16) -> bool {
 ///
 /// # Safety
 /// The slice's bytes are readable.
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub unsafe extern "C" fn encoding_face_find(label: CSlice) -> u16 {
-    find(label.bytes())
+    find(unsafe { label.bytes() })
 }
 
 /// What the bytes from 0x80 on mean in an encoding with one byte a character.
@@ -188,12 +188,12 @@ fn correct(bytes: &[u8], guess: u16) -> u16 {
 ///
 /// # Safety
 /// The slice's bytes are readable.
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub unsafe extern "C" fn encoding_face_guess(bytes: CSlice) -> u16 {
-    let bytes = bytes.bytes();
-    let mut detector = EncodingDetector::new();
+    let bytes = unsafe { bytes.bytes() };
+    let mut detector = EncodingDetector::new(Iso2022JpDetection::Allow);
     detector.feed(bytes, true);
-    correct(bytes, page_of(detector.guess(None, false)))
+    correct(bytes, page_of(detector.guess(None, Utf8Detection::Deny)))
 }
 
 type Put = unsafe extern "C" fn(arg: *mut c_void, text: CSlice);
@@ -246,15 +246,15 @@ fn decode_with(encoding: &'static Encoding, bytes: &[u8], put: &mut dyn FnMut(&s
 ///
 /// # Safety
 /// The slice's bytes are readable, and `page` came from the other functions.
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub unsafe extern "C" fn encoding_face_decode(
     page: u16,
     bytes: CSlice,
     put: Put,
     arg: *mut c_void,
 ) -> usize {
-    let bytes = bytes.bytes();
-    let mut put = |text: &str| {
+    let bytes = unsafe { bytes.bytes() };
+    let mut put = |text: &str| unsafe {
         put(
             arg,
             CSlice {

@@ -1,5 +1,5 @@
 # One of ggml's backends for GPUs, as a static library beside those of llama.sh. gpu.sh runs it.
-cmake_minimum_required(VERSION 3.22)
+cmake_minimum_required(VERSION 4.4)
 project(shoal_gpu LANGUAGES C CXX)
 
 set(LLAMA_SOURCE "" CACHE PATH "The root of llama.cpp's source tree")

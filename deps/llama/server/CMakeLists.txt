@@ -1,7 +1,7 @@
 # llama-server from the sources that Shoal is built from, as the peer of `make bench`. peers.sh runs
 # it. ggml, which has nearly all of a token's time, is compiled with llama.cpp's own defaults: for
 # this host, with -O3. The rest is compiled so as to be ready in minutes.
-cmake_minimum_required(VERSION 3.22)
+cmake_minimum_required(VERSION 4.4)
 project(llama_peer LANGUAGES C CXX)
 
 set(LLAMA_SOURCE "" CACHE PATH "The root of llama.cpp's source tree")

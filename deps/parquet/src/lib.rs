@@ -8,9 +8,9 @@ mod table;
 
 use parquet::file::reader::{FileReader, SerializedFileReader};
 use parquet::record::reader::RowIter;
-use std::ffi::{c_char, CStr};
+use std::ffi::{CStr, c_char};
 use std::fs::File;
-use std::panic::{catch_unwind, AssertUnwindSafe};
+use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::slice;
 use table::{CRows, Table};
 
@@ -25,7 +25,7 @@ pub struct CSlice {
 impl CSlice {
     /// None where the slice has no bytes to point to.
     unsafe fn bytes<'a>(self) -> Option<&'a [u8]> {
-        (!self.data.is_null()).then(|| slice::from_raw_parts(self.data, self.len))
+        (!self.data.is_null()).then(|| unsafe { slice::from_raw_parts(self.data, self.len) })
     }
 }
 
@@ -43,8 +43,8 @@ impl CWhy {
             n -= 1;
         }
         if self.len > 0 {
-            text.as_ptr().copy_to_nonoverlapping(self.text.cast(), n);
-            *self.text.add(n) = 0;
+            unsafe { text.as_ptr().copy_to_nonoverlapping(self.text.cast(), n) };
+            unsafe { *self.text.add(n) = 0 };
         }
     }
 }
@@ -56,7 +56,7 @@ unsafe fn guarded<T>(why: &CWhy, f: impl FnOnce() -> Result<T, String>) -> Optio
     match done {
         Ok(value) => Some(value),
         Err(text) => {
-            why.tell(&text);
+            unsafe { why.tell(&text) };
             None
         }
     }
@@ -78,28 +78,31 @@ fn open(path: &CStr, rows: &mut u64) -> Result<Box<Reader>, String> {
     }))
 }
 
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub unsafe extern "C" fn parquet_open(
     path: *const c_char,
     rows: &mut u64,
     why: &CWhy,
 ) -> *mut Reader {
     std::panic::set_hook(Box::new(|_| {})); // the reason is told by the caller
-    guarded(why, || open(CStr::from_ptr(path), rows)).map_or(std::ptr::null_mut(), Box::into_raw)
+    unsafe { guarded(why, || open(CStr::from_ptr(path), rows)) }
+        .map_or(std::ptr::null_mut(), Box::into_raw)
 }
 
 /// 1: a row; 0: the end; -1: failed.
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub unsafe extern "C" fn parquet_next(reader: &mut Reader, json: &mut CSlice, why: &CWhy) -> i32 {
-    let found = guarded(why, || match reader.rows.next() {
-        None => Ok(false),
-        Some(Err(e)) => Err(e.to_string()),
-        Some(Ok(row)) => {
-            reader.json.clear();
-            json::put_row(&mut reader.json, &row);
-            Ok(true)
-        }
-    });
+    let found = unsafe {
+        guarded(why, || match reader.rows.next() {
+            None => Ok(false),
+            Some(Err(e)) => Err(e.to_string()),
+            Some(Ok(row)) => {
+                reader.json.clear();
+                json::put_row(&mut reader.json, &row);
+                Ok(true)
+            }
+        })
+    };
     *json = CSlice {
         data: reader.json.as_ptr(),
         len: reader.json.len(),
@@ -107,14 +110,14 @@ pub unsafe extern "C" fn parquet_next(reader: &mut Reader, json: &mut CSlice, wh
     found.map_or(-1, i32::from)
 }
 
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub unsafe extern "C" fn parquet_close(reader: *mut Reader) {
     if !reader.is_null() {
-        drop(Box::from_raw(reader));
+        drop(unsafe { Box::from_raw(reader) });
     }
 }
 
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub unsafe extern "C" fn parquet_create(
     path: *const c_char,
     vectors: *const CSlice,
@@ -122,23 +125,27 @@ pub unsafe extern "C" fn parquet_create(
     numbers: bool,
     why: &CWhy,
 ) -> *mut Table {
-    let names = slice::from_raw_parts(vectors, vectors_len)
+    let names = unsafe { slice::from_raw_parts(vectors, vectors_len) }
         .iter()
-        .map(|name| String::from_utf8_lossy(name.bytes().unwrap_or_default()).into_owned())
+        .map(|name| {
+            String::from_utf8_lossy(unsafe { name.bytes() }.unwrap_or_default()).into_owned()
+        })
         .collect();
-    guarded(why, || {
-        let path = CStr::from_ptr(path).to_str().map_err(|e| e.to_string())?;
-        Table::create(path, names, numbers).map(Box::new)
-    })
+    unsafe {
+        guarded(why, || {
+            let path = CStr::from_ptr(path).to_str().map_err(|e| e.to_string())?;
+            Table::create(path, names, numbers).map(Box::new)
+        })
+    }
     .map_or(std::ptr::null_mut(), Box::into_raw)
 }
 
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub unsafe extern "C" fn parquet_write(table: &mut Table, rows: &CRows, why: &CWhy) -> bool {
-    guarded(why, || table.write(rows)).is_some()
+    unsafe { guarded(why, || table.write(rows)) }.is_some()
 }
 
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub unsafe extern "C" fn parquet_finish(table: *mut Table, why: &CWhy) -> bool {
-    guarded(why, || Box::from_raw(table).finish()).is_some()
+    unsafe { guarded(why, || Box::from_raw(table).finish()) }.is_some()
 }

@@ -36,10 +36,7 @@ fn text_column(name: &str, how: Repetition, kind: LogicalType) -> Result<TypePtr
 }
 
 fn number_column(name: &str) -> Result<TypePtr> {
-    let kind = LogicalType::Integer {
-        bit_width: 64,
-        is_signed: false,
-    };
+    let kind = LogicalType::integer(64, false);
     let column = Type::primitive_type_builder(name, Physical::INT64)
         .with_repetition(Repetition::REQUIRED)
         .with_logical_type(Some(kind));
@@ -83,9 +80,11 @@ fn schema(vectors: &[String], numbers: bool) -> Result<TypePtr> {
 }
 
 unsafe fn texts(from: *const CSlice, len: usize) -> (Vec<ByteArray>, Vec<i16>) {
-    let all = slice::from_raw_parts(from, len);
-    let there = all.iter().map(|text| i16::from(text.bytes().is_some()));
-    let values = all.iter().filter_map(|text| text.bytes());
+    let all = unsafe { slice::from_raw_parts(from, len) };
+    let there = all
+        .iter()
+        .map(|text| i16::from(unsafe { text.bytes() }.is_some()));
+    let values = all.iter().filter_map(|text| unsafe { text.bytes() });
     (
         values.map(|text| ByteArray::from(text.to_vec())).collect(),
         there.collect(),
@@ -97,10 +96,10 @@ type Group<'a> = SerializedRowGroupWriter<'a, File>;
 unsafe fn write_ids(group: &mut Group, rows: &CRows, numbers: bool) -> Result<()> {
     let mut column = group.next_column()?.expect("the schema has ids");
     if numbers {
-        let ids = slice::from_raw_parts(rows.numbers.cast::<i64>(), rows.len);
+        let ids = unsafe { slice::from_raw_parts(rows.numbers.cast::<i64>(), rows.len) };
         column.typed::<Int64Type>().write_batch(ids, None, None)?;
     } else {
-        let (ids, _) = texts(rows.uuids, rows.len);
+        let (ids, _) = unsafe { texts(rows.uuids, rows.len) };
         column
             .typed::<ByteArrayType>()
             .write_batch(&ids, None, None)?;
@@ -111,15 +110,15 @@ unsafe fn write_ids(group: &mut Group, rows: &CRows, numbers: bool) -> Result<()
 /// Levels as the format wants them: 2 for an element, 0 for a row without the vector; a row begins
 /// with repetition 0.
 unsafe fn write_vector(group: &mut Group, rows: &CRows, n: usize) -> Result<()> {
-    let dim = *rows.dims.add(n) as usize;
+    let dim = unsafe { *rows.dims.add(n) } as usize;
     let (mut values, mut defined, mut repeated) = (Vec::new(), Vec::new(), Vec::new());
-    for vector in slice::from_raw_parts(rows.vectors.add(n * rows.len), rows.len) {
+    for vector in unsafe { slice::from_raw_parts(rows.vectors.add(n * rows.len), rows.len) } {
         repeated.push(0);
         if vector.is_null() {
             defined.push(0);
             continue;
         }
-        values.extend_from_slice(slice::from_raw_parts(*vector, dim));
+        values.extend_from_slice(unsafe { slice::from_raw_parts(*vector, dim) });
         defined.resize(defined.len() + dim, 2);
         repeated.resize(repeated.len() + dim - 1, 1);
     }
@@ -130,7 +129,7 @@ unsafe fn write_vector(group: &mut Group, rows: &CRows, n: usize) -> Result<()> 
 }
 
 unsafe fn write_payloads(group: &mut Group, rows: &CRows) -> Result<()> {
-    let (values, defined) = texts(rows.payloads, rows.len);
+    let (values, defined) = unsafe { texts(rows.payloads, rows.len) };
     let mut column = group.next_column()?.expect("the schema has payloads");
     column
         .typed::<ByteArrayType>()
@@ -163,11 +162,11 @@ impl Table {
     pub unsafe fn write(&mut self, rows: &CRows) -> std::result::Result<(), String> {
         let mut write = || -> Result<()> {
             let mut group = self.writer.next_row_group()?;
-            write_ids(&mut group, rows, self.numbers)?;
+            unsafe { write_ids(&mut group, rows, self.numbers) }?;
             for n in 0..self.vectors_len {
-                write_vector(&mut group, rows, n)?;
+                unsafe { write_vector(&mut group, rows, n) }?;
             }
-            write_payloads(&mut group, rows)?;
+            unsafe { write_payloads(&mut group, rows) }?;
             group.close().map(|_| ())
         };
         write().map_err(|e| e.to_string())

@@ -3,61 +3,61 @@
 
 use super::*;
 
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub unsafe extern "C" fn raft_node_new(config: *const CConfig) -> *mut Node {
-    match Node::new(&*config) {
+    match Node::new(unsafe { &*config }) {
         Some(node) => Box::into_raw(Box::new(node)),
         None => std::ptr::null_mut(),
     }
 }
 
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub unsafe extern "C" fn raft_node_free(node: *mut Node) {
     if !node.is_null() {
-        drop(Box::from_raw(node));
+        drop(unsafe { Box::from_raw(node) });
     }
 }
 
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub unsafe extern "C" fn raft_sink_push(sink: *mut Sink, entry: *const CEntry) -> bool {
-    (*sink).push(&*entry)
+    unsafe { (*sink).push(&*entry) }
 }
 
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub unsafe extern "C" fn raft_node_tick(node: *mut Node) {
-    (*node).tick();
+    unsafe { &mut *node }.tick();
 }
 
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub unsafe extern "C" fn raft_node_quiesce(node: *mut Node, silent: *const CIds) {
-    let node = &mut *node;
+    let node = unsafe { &mut *node };
     let raft = &node.raw.raft;
     let is_away = |id: u64| {
         let heard = node.answers.last_tick(id, raft.term);
-        (*silent).as_slice().contains(&id)
+        unsafe { &*silent }.as_slice().contains(&id)
             && heard.is_none_or(|tick| node.ticks - tick > raft.election_timeout() as u64)
     };
     node.quiescence.begin(&node.raw, is_away);
 }
 
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub unsafe extern "C" fn raft_node_wake(node: *mut Node, missed_ticks: u32) {
-    (*node).wake(missed_ticks as usize);
+    unsafe { &mut *node }.wake(missed_ticks as usize);
 }
 
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub unsafe extern "C" fn raft_node_campaign(node: *mut Node) {
-    let node = &mut *node;
+    let node = unsafe { &mut *node };
     if node.may_stand() {
         let _ = node.raw.campaign(); /* raft-rs never refuses it */
         node.pin_timeout();
     }
 }
 
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub unsafe extern "C" fn raft_node_step(node: *mut Node, bytes: CSlice) -> bool {
-    let node = &mut *node;
-    let Ok(message) = Message::decode(array(bytes.data, bytes.len)) else {
+    let node = unsafe { &mut *node };
+    let Ok(message) = Message::decode(unsafe { array(bytes.data, bytes.len) }) else {
         return false;
     };
     let taken = node.step(message);
@@ -65,58 +65,60 @@ pub unsafe extern "C" fn raft_node_step(node: *mut Node, bytes: CSlice) -> bool 
     taken
 }
 
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub unsafe extern "C" fn raft_node_propose(node: *mut Node, data: CSlice) -> u64 {
-    let node = &mut *node;
+    let node = unsafe { &mut *node };
     if node.raw.raft.state != StateRole::Leader {
         return 0; /* raft-rs would forward it, and its index would be unknown here */
     }
-    let bytes = array(data.data, data.len).to_vec();
+    let bytes = unsafe { array(data.data, data.len) }.to_vec();
     match node.raw.propose(Vec::new(), bytes) {
         Ok(()) => node.raw.raft.raft_log.last_index(),
         Err(_) => 0,
     }
 }
 
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub unsafe extern "C" fn raft_node_propose_members(
     node: *mut Node,
     members: *const CMembers,
 ) -> u64 {
-    let node = &mut *node;
+    let node = unsafe { &mut *node };
     let raft = &node.raw.raft;
     /* raft-rs would put an empty entry in the place of a change that comes too early. */
     if raft.state != StateRole::Leader || raft.has_pending_conf() {
         return 0;
     }
-    let change = members::change(node.raw.store().members(), &*members);
+    let change = members::change(node.raw.store().members(), unsafe { &*members });
     match node.raw.propose_conf_change(Vec::new(), change) {
         Ok(()) => node.raw.raft.raft_log.last_index(),
         Err(_) => 0,
     }
 }
 
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub unsafe extern "C" fn raft_node_members_after(
     node: *const Node,
     entry: *const CEntry,
     out: *mut CMembers,
 ) -> bool {
-    let node = &*node;
-    match members::read_change(&*entry).and_then(|c| members::after(node.raw.raft.prs(), &c)) {
-        Some(state) => CMembers::of(&state, (*entry).index())
-            .map(|m| *out = m)
+    let node = unsafe { &*node };
+    match unsafe { members::read_change(&*entry) }
+        .and_then(|c| members::after(node.raw.raft.prs(), &c))
+    {
+        Some(state) => CMembers::of(&state, unsafe { &*entry }.index())
+            .map(|m| unsafe { *out = m })
             .is_some(),
         None => false,
     }
 }
 
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub unsafe extern "C" fn raft_node_apply_members(node: *mut Node, entry: *const CEntry) {
-    let node = &mut *node;
-    let state = members::read_change(&*entry)
+    let node = unsafe { &mut *node };
+    let state = unsafe { members::read_change(&*entry) }
         .and_then(|change| node.raw.apply_conf_change(&change).ok())
-        .and_then(|state| CMembers::of(&state, (*entry).index()));
+        .and_then(|state| CMembers::of(&state, unsafe { &*entry }.index()));
     node.raw.mut_store().set_members(state.unwrap()); /* as raft_node_members_after said */
     /* raft-rs counts on a leader that is a voter. The others elect one. */
     let raft = &mut node.raw.raft;
@@ -126,9 +128,9 @@ pub unsafe extern "C" fn raft_node_apply_members(node: *mut Node, entry: *const 
     }
 }
 
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub unsafe extern "C" fn raft_node_keeps_up(node: *const Node, id: u64) -> bool {
-    let node = &*node;
+    let node = unsafe { &*node };
     let raft = &node.raw.raft;
     let enough = raft.raft_log.committed.saturating_sub(KEEPS_UP_ENTRIES);
     let heard = node.answers.last_tick(id, raft.term);
@@ -139,68 +141,75 @@ pub unsafe extern "C" fn raft_node_keeps_up(node: *const Node, id: u64) -> bool 
             .is_some_and(|pr| pr.matched > 0 && pr.matched >= enough)
 }
 
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub unsafe extern "C" fn raft_node_roll_call(node: *mut Node) {
-    let node = &mut *node;
+    let node = unsafe { &mut *node };
     node.answers.begin_roll_call();
     node.raw.ping();
 }
 
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub unsafe extern "C" fn raft_node_has_answered(node: *const Node, id: u64) -> bool {
-    let node = &*node;
+    let node = unsafe { &*node };
     node.answers.answered_roll_call(id, node.raw.raft.term)
 }
 
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub unsafe extern "C" fn raft_node_matched(node: *const Node, id: u64) -> u64 {
-    (*node).raw.raft.prs().get(id).map_or(0, |pr| pr.matched)
+    unsafe { &*node }
+        .raw
+        .raft
+        .prs()
+        .get(id)
+        .map_or(0, |pr| pr.matched)
 }
 
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub unsafe extern "C" fn raft_node_lead(node: *mut Node, id: u64) {
-    (*node).raw.transfer_leader(id);
+    unsafe { &mut *node }.raw.transfer_leader(id);
 }
 
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub unsafe extern "C" fn raft_node_read(node: *mut Node, ticket: u64) {
-    let node = &mut *node;
+    let node = unsafe { &mut *node };
     let id = node.raw.raft.id;
     node.raw.read_index(read_context(id, ticket));
 }
 
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub unsafe extern "C" fn raft_node_take(node: *mut Node, out: *mut CNews) {
-    let node = &mut *node;
+    let node = unsafe { &mut *node };
     node.reads.clear();
     node.gather();
     let messages = node.outbox.take();
-    *out = CNews {
-        messages: messages.as_ptr(),
-        messages_len: messages.len(),
-        reads: node.reads.as_ptr(),
-        reads_len: node.reads.len(),
+    unsafe {
+        *out = CNews {
+            messages: messages.as_ptr(),
+            messages_len: messages.len(),
+            reads: node.reads.as_ptr(),
+            reads_len: node.reads.len(),
+        }
     };
 }
 
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub unsafe extern "C" fn raft_node_write(node: *mut Node, out: *mut CWrite) -> bool {
-    (*node).write(&mut *out)
+    unsafe { &mut *node }.write(unsafe { &mut *out })
 }
 
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub unsafe extern "C" fn raft_node_written(node: *mut Node) {
-    (*node).written();
+    unsafe { &mut *node }.written();
 }
 
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub unsafe extern "C" fn raft_node_unapplied(
     node: *const Node,
     out: *mut CEntry,
     len_max: usize,
     bytes_max: usize,
 ) -> usize {
-    let node = &*node;
+    let node = unsafe { &*node };
     let mut n = 0;
     let mut bytes = 0;
     for entry in node.raw.store().held(node.applied + 1, node.committed + 1) {
@@ -208,58 +217,64 @@ pub unsafe extern "C" fn raft_node_unapplied(
         if n == len_max || (n > 0 && bytes > bytes_max) {
             break;
         }
-        out.add(n).write(CEntry::of(entry));
+        unsafe { out.add(n).write(CEntry::of(entry)) };
         n += 1;
     }
     n
 }
 
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub unsafe extern "C" fn raft_node_applied(node: *mut Node, index: u64) {
-    let node = &mut *node;
+    let node = unsafe { &mut *node };
     assert!(node.applied <= index && index <= node.committed);
     node.applied = index;
     node.raw.advance_apply_to(index);
     node.raw.mut_store().trim(index);
 }
 
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub unsafe extern "C" fn raft_node_cut(node: *mut Node, cut_index: u64, cut_term: u64) {
-    (*node).raw.mut_store().cut(cut_index, cut_term);
+    unsafe { &mut *node }
+        .raw
+        .mut_store()
+        .cut(cut_index, cut_term);
 }
 
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub unsafe extern "C" fn raft_node_wants_snapshot(node: *const Node) -> bool {
-    let node = &*node;
+    let node = unsafe { &*node };
     node.raw.raft.state == StateRole::Leader && node.raw.store().wants_snapshot()
 }
 
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub unsafe extern "C" fn raft_node_give_snapshot(node: *mut Node, index: u64, data: CSlice) {
-    let data = array(data.data, data.len);
-    (*node).raw.mut_store().give_snapshot(index, data);
+    let data = unsafe { array(data.data, data.len) };
+    unsafe { &mut *node }
+        .raw
+        .mut_store()
+        .give_snapshot(index, data);
 }
 
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub unsafe extern "C" fn raft_node_offered(node: *const Node, out: *mut CSnapshot) -> bool {
-    let node = &*node;
+    let node = unsafe { &*node };
     match node.offered.as_ref().and_then(CSnapshot::of) {
         Some(s) => {
-            out.write(s);
+            unsafe { out.write(s) };
             true
         }
         None => false,
     }
 }
 
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub unsafe extern "C" fn raft_node_decline(node: *mut Node) {
-    (*node).offered = None;
+    unsafe { (*node).offered = None };
 }
 
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub unsafe extern "C" fn raft_node_accept(node: *mut Node) -> bool {
-    let node = &mut *node;
+    let node = unsafe { &mut *node };
     let raft = &node.raw.raft;
     let is_stale = node.offered.is_some() && raft.term < node.offered_in;
     if raft.leader_id == 0 || is_stale || node.writing.is_some() || node.must_write {
@@ -287,22 +302,24 @@ pub unsafe extern "C" fn raft_node_accept(node: *mut Node) -> bool {
     true
 }
 
-#[no_mangle]
+#[unsafe(no_mangle)]
 pub unsafe extern "C" fn raft_node_status(node: *const Node, out: *mut CStatus) {
-    let node = &*node;
+    let node = unsafe { &*node };
     let raft = &node.raw.raft;
-    *out = CStatus {
-        term: raft.term,
-        leader: raft.leader_id,
-        commit: raft.raft_log.committed,
-        last_index: raft.raft_log.last_index(),
-        missed_index: node.missed_index(),
-        transferee: raft.lead_transferee.unwrap_or(0),
-        is_leader: raft.state == StateRole::Leader,
-        members_change: raft.has_pending_conf(),
-        is_idle: node.quiescence.has_offer(),
-        is_quiescent: node.quiescence.is_quiescent(),
-        relies_on_link: node.quiescence.relies_on_link(),
-        has_diverged: node.has_diverged,
+    unsafe {
+        *out = CStatus {
+            term: raft.term,
+            leader: raft.leader_id,
+            commit: raft.raft_log.committed,
+            last_index: raft.raft_log.last_index(),
+            missed_index: node.missed_index(),
+            transferee: raft.lead_transferee.unwrap_or(0),
+            is_leader: raft.state == StateRole::Leader,
+            members_change: raft.has_pending_conf(),
+            is_idle: node.quiescence.has_offer(),
+            is_quiescent: node.quiescence.is_quiescent(),
+            relies_on_link: node.quiescence.relies_on_link(),
+            has_diverged: node.has_diverged,
+        }
     };
 }

@@ -463,6 +463,6 @@ unsafe fn array<'a, T>(data: *const T, len: usize) -> &'a [T] {
     if len == 0 {
         &[]
     } else {
-        slice::from_raw_parts(data, len)
+        unsafe { slice::from_raw_parts(data, len) }
     }
 }

@@ -135,8 +135,10 @@ pub fn change(now: &CMembers, wanted: &CMembers) -> ConfChangeV2 {
 /// The entry's data is readable.
 pub unsafe fn read_change(e: &CEntry) -> Option<ConfChangeV2> {
     match e.kind()? {
-        EntryType::EntryConfChange => ConfChange::decode(e.bytes()).ok().map(ConfChangeI::into_v2),
-        EntryType::EntryConfChangeV2 => ConfChangeV2::decode(e.bytes()).ok(),
+        EntryType::EntryConfChange => ConfChange::decode(unsafe { e.bytes() })
+            .ok()
+            .map(ConfChangeI::into_v2),
+        EntryType::EntryConfChangeV2 => ConfChangeV2::decode(unsafe { e.bytes() }).ok(),
         EntryType::EntryNormal => None,
     }
 }

@@ -6,8 +6,8 @@
 //! fell behind needs, are read through a callback. Who needs what was cut off the log gets a
 //! snapshot, which C is asked for.
 
-use crate::members::CMembers;
 use crate::CConfig;
+use crate::members::CMembers;
 use raft::eraftpb::{Entry, EntryType, HardState, Snapshot, SnapshotMetadata};
 use raft::{Error, GetEntriesContext, RaftState, Result, Storage, StorageError};
 use std::cell::RefCell;
@@ -64,7 +64,7 @@ impl CEntry {
     /// # Safety
     /// The entry's data is readable.
     pub unsafe fn bytes(&self) -> &[u8] {
-        crate::array(self.data.data, self.data.len)
+        unsafe { crate::array(self.data.data, self.data.len) }
     }
 }
 
@@ -122,7 +122,7 @@ impl Sink {
             ..Entry::default()
         };
         e.set_entry_type(kind);
-        e.data = c.bytes().to_vec();
+        e.data = unsafe { c.bytes() }.to_vec();
         self.entries.push(e);
         true
     }

@@ -3,8 +3,8 @@
 
 use crate::members;
 use crate::mirror::Mirror;
-use raft::eraftpb::{Message, MessageType};
 use raft::RawNode;
+use raft::eraftpb::{Message, MessageType};
 
 /// Elections count terms up by one; a jump beyond this is no election's, and would soon leave no
 /// terms to count to.

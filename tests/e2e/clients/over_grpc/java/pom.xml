@@ -11,7 +11,7 @@
         <dependency>
           <groupId>io.qdrant</groupId>
           <artifactId>client</artifactId>
-          <version>1.19.0</version>
+          <version>1.20.0</version>
         </dependency>
       </dependencies>
     </profile>
@@ -21,7 +21,7 @@
         <dependency>
           <groupId>org.springframework.ai</groupId>
           <artifactId>spring-ai-qdrant-store</artifactId>
-          <version>2.0.0</version>
+          <version>2.1.0</version>
         </dependency>
       </dependencies>
     </profile>
@@ -31,7 +31,7 @@
         <dependency>
           <groupId>dev.langchain4j</groupId>
           <artifactId>langchain4j-qdrant</artifactId>
-          <version>1.18.1-beta28</version>
+          <version>1.24.0-beta34</version>
         </dependency>
       </dependencies>
     </profile>
