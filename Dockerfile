@@ -5,12 +5,21 @@
 #
 # It builds the Debian packages, and installs them as packaging/container/Containerfile does.
 ARG BASE=debian:12-slim
+ARG RUST=rust:1.100-slim-bookworm
+ARG MICROMAMBA=mambaorg/micromamba:2
 
 # --- the packages ---------------------------------------------------------------------------------
 
+FROM $RUST AS rust
+FROM $MICROMAMBA AS micromamba
+
+# Debian's compilers, CMake and Python are too old, so deps/tools.sh takes them from conda-forge.
 FROM $BASE AS core-tools
+COPY --from=rust /usr/local/rustup/toolchains/*/ /usr/local/
+COPY --from=micromamba /bin/micromamba /usr/local/bin/
 RUN apt-get update && apt-get install -y --no-install-recommends ccache file make
 WORKDIR /shoal
+COPY .python-version .
 COPY deps deps
 RUN SHOAL_CORE=ON deps/tools.sh
 ENV DEBFULLNAME=Shoal DEBEMAIL=root@localhost SHOAL_CACHE=/cache

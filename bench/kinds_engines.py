@@ -19,7 +19,7 @@ from abc import ABC, abstractmethod
 from collections.abc import Callable
 from functools import partial
 from pathlib import Path
-from typing import Any, Union
+from typing import Any
 
 import numpy as np
 from common import say
@@ -29,7 +29,7 @@ from kinds_points import DIM, INDEXES, TOKEN_DIM, Json, Points, row_of
 COLLECTIONS = ("passages", "multi")
 EXACT = "exact"
 OVERSAMPLING = 2
-Effort = Union[float, str]
+Effort = float | str
 Call = Callable[[], Any]
 
 

@@ -5,6 +5,7 @@ import os
 import tempfile
 from collections.abc import Iterable
 from pathlib import Path
+from typing import Self
 
 ROOT = Path("/sys/fs/cgroup")
 
@@ -34,7 +35,7 @@ class MemoryLimit:
         if is_v1:
             (self.folder / "memory.swappiness").write_text("0")
 
-    def __enter__(self) -> "MemoryLimit":  # noqa: PYI034 - typing.Self needs Python 3.11.
+    def __enter__(self) -> Self:
         return self
 
     def __exit__(self, *_: object) -> None:

@@ -4,6 +4,7 @@ It is a process of its own, so that it does not wait for the interpreter of who 
 from __future__ import annotations
 
 import asyncio
+from typing import Self
 import multiprocessing
 import socket
 import time
@@ -23,7 +24,7 @@ class SlowLink:
         self.process = multiprocessing.get_context("fork").Process(
             target=lambda: asyncio.run(self.serve()), daemon=True)
 
-    def __enter__(self) -> SlowLink:  # noqa: PYI034 -- Self needs Python 3.11
+    def __enter__(self) -> Self:
         return self
 
     def __exit__(self, *_: object) -> None:

@@ -11,10 +11,9 @@
 
 TRIPLE=aarch64-linux-gnu
 
-# Python is there for the test of the wheel.
 wanted() {
     grep -oE '^[^# ]*-dev\b' "$DEPS_DIR/packages.txt"
-    printf '%s\n' libc6-dev libstdc++6 libgomp1 python3 python3-numpy
+    printf '%s\n' libc6-dev libstdc++6 libgomp1
 }
 
 download() {

@@ -5,8 +5,9 @@
 # shellcheck source=deps/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
 
-declare -rA OLDEST=([c++]=16.0 [cmake]=4.4 [cargo]=1.100 [ninja]=1.10 [pkg-config]=0.29
+declare -A OLDEST=([c++]=16.0 [cmake]=4.4 [cargo]=1.100 [ninja]=1.10 [pkg-config]=0.29
     [python3]=$PYTHON_VERSION)
+[ -z "$SHOAL_CROSS" ] || OLDEST[c++]=12.2 # Debian's cross compiler
 
 is_at_least() {
     printf '%s\n' "$2" "$1" | sort -CV

@@ -23,7 +23,7 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 180
     container:
-      image: debian:12
+      image: rust:1.100-slim-bookworm
       # Tests mount small file systems, make network namespaces and trace processes.
       options: --privileged --init
     env:
@@ -32,12 +32,13 @@ jobs:
       - name: Install git, make and clippy
         run: |
           apt-get update
-          apt-get install -y --no-install-recommends ca-certificates git make zstd \
-            cargo-web rust-web-clippy
+          apt-get install -y --no-install-recommends ca-certificates git make zstd curl bzip2
+          rustup component add clippy
           git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - uses: actions/checkout@v4
         with:
           fetch-depth: 0 # The linters read earlier commits.
+      - uses: mamba-org/setup-micromamba@v2
       - uses: actions/cache@v4
         with:
           path: /var/cache/shoal
@@ -67,6 +68,8 @@ jobs:
     timeout-minutes: 60
     steps:
       - uses: actions/checkout@v4
+      - uses: mamba-org/setup-micromamba@v2
+      - run: rustup default 1.100
       - shell: bash
         run: |
           make ask | grep 'three replicas'

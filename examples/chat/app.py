@@ -60,7 +60,7 @@ class Handler(BaseHTTPRequestHandler):
         if route == "GET /api/documents":
             self.send(user=user, documents=[document.id for document in mine.documents()])
         elif route == "PUT /api/documents":
-            today = datetime.datetime.now(datetime.timezone.utc).date()
+            today = datetime.datetime.now(datetime.UTC).date()
             stored = mine.upload(body, id=query["id"], metadata={"uploaded": today},
                                  progress=lambda progress: self.send(progress=progress.fraction))
             self.send(warnings=stored.warnings if stored.chunks else ["It has no text."])

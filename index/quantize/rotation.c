@@ -53,9 +53,12 @@ INLINE void change_signs(const uint32_t *words, float *v, size_t dim)
 INLINE void three_steps(eight *at)
 {
     eight x = *at;
-    x = __builtin_shufflevector(x, x, 1, 0, 3, 2, 5, 4, 7, 6) + x * (eight){ 1, -1, 1, -1, 1, -1, 1, -1 };
-    x = __builtin_shufflevector(x, x, 2, 3, 0, 1, 6, 7, 4, 5) + x * (eight){ 1, 1, -1, -1, 1, 1, -1, -1 };
-    *at = __builtin_shufflevector(x, x, 4, 5, 6, 7, 0, 1, 2, 3) + x * (eight){ 1, 1, 1, 1, -1, -1, -1, -1 };
+    x = __builtin_shufflevector(x, x, 1, 0, 3, 2, 5, 4, 7, 6) +
+        x * (eight){ 1, -1, 1, -1, 1, -1, 1, -1 };
+    x = __builtin_shufflevector(x, x, 2, 3, 0, 1, 6, 7, 4, 5) +
+        x * (eight){ 1, 1, -1, -1, 1, 1, -1, -1 };
+    *at = __builtin_shufflevector(x, x, 4, 5, 6, 7, 0, 1, 2, 3) +
+          x * (eight){ 1, 1, 1, 1, -1, -1, -1, -1 };
 }
 
 INLINE eight *eight_at(float *v, size_t i)

@@ -246,9 +246,9 @@ CLONED static void write_products(const float *own, size_t fours, float per_unit
         const bytes32 low = (bytes32) __builtin_convertvector(sums * per_unit + 0.5f, eight_ints);
         const bytes32 high = (bytes32) __builtin_convertvector((sums + v[3]) * per_unit + 0.5f,
                                                                eight_ints);
-        const bytes32 twice = __builtin_shufflevector(low, high, 0, 4, 8, 12, 16, 20, 24, 28, 32, 36, 40, 44, 48,
-                                      52, 56, 60, 0, 4, 8, 12, 16, 20, 24, 28, 32, 36, 40, 44, 48,
-                                      52, 56, 60);
+        const bytes32 twice = __builtin_shufflevector(low, high, 0, 4, 8, 12, 16, 20, 24, 28, 32,
+                                                      36, 40, 44, 48, 52, 56, 60, 0, 4, 8, 12, 16,
+                                                      20, 24, 28, 32, 36, 40, 44, 48, 52, 56, 60);
         memcpy(products + pq_products_at(f / 2, f % 2), &twice, sizeof(twice));
     }
 }

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import json
 from collections import deque
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager, suppress
 from dataclasses import replace
-from typing import TYPE_CHECKING, Any, Callable
+from typing import Any, Self
 
 from . import _download, _library
 from ._arrays import to_json
@@ -16,9 +16,6 @@ from ._library import Events, Why, check, lib
 from ._missed_keys import warn_if_nothing_matched
 from .errors import Canceled, Error, InvalidRequest, NotFound, Unavailable
 from .results import Answer, Passages
-
-if TYPE_CHECKING:
-    from typing_extensions import Self
 
 TRACE, POLL = 1, 2  # enum shoal_ask_flag
 

@@ -8,13 +8,11 @@ import contextlib
 import os
 import threading
 from collections import deque
-from collections.abc import Awaitable
-from typing import Any, Callable, TypeVar
+from collections.abc import Awaitable, Callable
+from typing import Any
 
 from . import _library
 from .errors import CANCELED, of
-
-T = TypeVar("T")
 
 #: So many calls run at once in a process, each on a thread. Further ones wait for their turn.
 #: Answers are not counted, so that a slow model holds up nothing else; the server limits them.
@@ -68,7 +66,7 @@ def _waker(future: asyncio.Future[None]) -> Callable[[], None]:
     return wake
 
 
-async def on_worker(call: Callable[[], T]) -> T:
+async def on_worker[T](call: Callable[[], T]) -> T:
     """Returns the call's result. Once the task is cancelled, the call sends no further request."""
     done: asyncio.Future[None] = asyncio.get_running_loop().create_future()
     outcome: concurrent.futures.Future[T] = concurrent.futures.Future()
@@ -103,7 +101,7 @@ async def until_ready(events: _library.Events[Any]) -> None:
             events.wakers.remove(wake)
 
 
-def on_loop(callback: Callable[[T], object]) -> Callable[[T], object]:
+def on_loop[T](callback: Callable[[T], object]) -> Callable[[T], object]:
     """Returns a function by which a worker has the callback run on this event loop. It waits for
     the callback, which may be a coroutine function, and raises what that raises."""
     loop = asyncio.get_running_loop()

@@ -5,7 +5,7 @@ from __future__ import annotations
 import os
 from abc import ABC, abstractmethod
 from collections.abc import Iterable, Mapping, Sequence
-from typing import Any, Union
+from typing import Any
 
 from . import _adding, _ingest
 from ._adding import Content
@@ -16,8 +16,8 @@ from .errors import InvalidRequest
 from .results import Ingested, Uploaded
 
 Metadata = Mapping[str, Any]
-Readers = Union[list[str], str]
-ShardKey = Union[int, str]
+Readers = list[str] | str
+ShardKey = int | str
 
 #: Of one request that changes or removes documents.
 DOCUMENTS_MAX = 1000

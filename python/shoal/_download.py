@@ -8,14 +8,11 @@ from __future__ import annotations
 import re
 import sys
 import time
-from collections.abc import Mapping
-from typing import TYPE_CHECKING, Any, Callable
+from collections.abc import Callable, Mapping
+from typing import Any, Self
 
 from ._library import is_canceled
 from .errors import Error, Unavailable
-
-if TYPE_CHECKING:
-    from typing_extensions import Self
 
 #: The words of a refusal while a model is fetched (slm/hub/pull.h). Nothing was done then.
 UNDER_WAY = " is not ready yet: "

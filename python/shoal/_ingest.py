@@ -5,10 +5,10 @@ from __future__ import annotations
 import difflib
 import os
 import warnings
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from contextlib import AbstractContextManager, nullcontext
 from ctypes import byref, c_char_p
-from typing import Any, Callable, Union
+from typing import Any
 
 from . import _download, _library
 from ._arrays import to_json
@@ -32,7 +32,7 @@ NOT_KEPT = "no originals are kept"
 KEEP_ORIGINALS, DEFER = 1, 2  # enum shoal_ingest_flag
 
 #: Whether there is a progress bar, or a function that is called instead. None: if somebody looks.
-OnProgress = Union[bool, Callable[[Progress], object], None]
+OnProgress = bool | Callable[[Progress], object] | None
 
 
 def flags_of(keep_originals: bool, defer: bool) -> int:

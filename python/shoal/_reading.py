@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import warnings
 from collections.abc import Iterator, Mapping
-from typing import Any, Union
+from typing import Any
 from urllib.parse import quote
 
 from ._arrays import to_document_id
@@ -15,7 +15,7 @@ PAGE_BYTES = 256 << 10
 PAGE_ENTRIES = 10_000
 
 #: A document's id, or a place in one that another method has given.
-Place = Union[str, Passage, Section, Line]
+Place = str | Passage | Section | Line
 
 
 def _body(place: Place, asked: Mapping[str, Any]) -> dict[str, Any]:

@@ -25,7 +25,7 @@ from .database import PAGE, Collection, Database
 from .results import Answer, Passages
 
 if TYPE_CHECKING:
-    from typing_extensions import Concatenate, ParamSpec, Self
+    from typing import Concatenate, ParamSpec, Self
 
     P = ParamSpec("P")
 T = TypeVar("T")

@@ -49,7 +49,7 @@ from .results import (
 )
 
 if TYPE_CHECKING:
-    from typing_extensions import Self
+    from typing import Self
 
     from ._arrays import Frame, Vector, Vectors
 

@@ -13,17 +13,14 @@ import subprocess
 import threading
 import weakref
 from collections.abc import Sequence
-from typing import TYPE_CHECKING, Union
+from typing import Self
 
 from . import _download, _library
 from ._connection import Connection
 from .database import Collection
 from .errors import InvalidRequest, NotFound, Unavailable
 
-if TYPE_CHECKING:
-    from typing_extensions import Self
-
-Patterns = Union[str, Sequence[str]]
+Patterns = str | Sequence[str]
 #: The exit status of a command that was used wrongly.
 USAGE = 2
 

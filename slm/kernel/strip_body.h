@@ -98,8 +98,9 @@ TARGET static void strip_quantize(enum strip_format format, const float *rows, s
 #elif LANES == 8
 #define SHUFFLE_FOURS(a, b, ...) __builtin_shufflevector(a, b, __VA_ARGS__, FOUR(4, __VA_ARGS__))
 #else
-#define SHUFFLE_FOURS(a, b, ...) \
-    __builtin_shufflevector(a, b, __VA_ARGS__, FOUR(4, __VA_ARGS__), FOUR(8, __VA_ARGS__), FOUR(12, __VA_ARGS__))
+#define SHUFFLE_FOURS(a, b, ...)                                                           \
+    __builtin_shufflevector(a, b, __VA_ARGS__, FOUR(4, __VA_ARGS__), FOUR(8, __VA_ARGS__), \
+                            FOUR(12, __VA_ARGS__))
 #endif
 
 /* Reads 16 bytes from each of LANES / 4 places. */

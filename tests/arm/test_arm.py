@@ -7,7 +7,7 @@ import zipfile
 
 import pytest
 from hub import tiny_llama
-from python_package import NOTES, ROOT, run
+from python_package import NOTES, PYTHON_VERSION, ROOT, run
 from shoald import ALL_ROLES, BIN, Shoald, link_models
 from test_earlier import ARCHIVES, check_answers
 from test_files import pdf
@@ -137,7 +137,10 @@ def test_the_reader_of_files_needs_no_call_that_its_filter_refuses(usr, tmp_path
         assert "write" in calls and calls <= allowed
 
 
-def test_the_wheel_needs_no_library_of_debian(tmp_path):
+def test_the_wheel_needs_no_library_of_debian(tmp_path, tmp_path_factory):
+    python = tmp_path_factory.mktemp("conda") / "python"
+    run("micromamba", "create", "-y", "-q", "-c", "conda-forge", "--platform", "linux-aarch64",
+        "-p", python, f"python={PYTHON_VERSION}")
     (wheel,) = BUILD.glob("packages/shoal-*manylinux*_aarch64.whl")
     zipfile.ZipFile(wheel).extractall(tmp_path)
     script = """if True:
@@ -145,7 +148,7 @@ def test_the_wheel_needs_no_library_of_debian(tmp_path):
         with shoal.open("data") as db:
             print(db)
         print(open("/proc/self/maps").read())"""
-    told = run(SYSROOT / "usr/bin/python3", "-c", script, cwd=tmp_path,
+    told = run(python / "bin/python3", "-c", script, cwd=tmp_path,
                env={"HOME": str(tmp_path), "SHOALD_MODELS": "off"})
     assert f"{tmp_path}/shoal.libs/libzstd" in told
     loader = SYSROOT / "usr/lib/aarch64-linux-gnu/ld-linux-aarch64.so.1"

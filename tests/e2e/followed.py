@@ -37,7 +37,7 @@ class Followed:
         assert status == 200, reply
         return reply["result"]
 
-    def create(self, **settings: Any) -> "Followed":
+    def create(self, **settings: Any) -> Followed:
         self.ok("PUT", self.path, {"embedder": "word-embed", **settings})
         return self
 

@@ -9,6 +9,7 @@ import sys
 from shoald import MODELS, scaled
 
 ROOT = pathlib.Path(__file__).parents[2]
+PYTHON_VERSION = (ROOT / ".python-version").read_text().strip()
 NOTES = {
     "harbour.txt": "The harbour opens at six. Boats longer than forty metres need a pilot.",
     "bread.txt": "Bake the rye bread for fifty minutes at 210 degrees.",

@@ -68,5 +68,5 @@ def test_clang_tidy_judges_a_header_in_a_subdirectory(tmp_path):
     header.parent.mkdir(parents=True)
     header.write_text("#define TWICE(x) x * 2\n")
     (tmp_path / "new.c").write_text('#include "server/rag/new.h"\nint four = TWICE(2);\n')
-    done = run(need_program("clang-tidy"), "--config-file=.clang-tidy", tmp_path / "new.c", "--")
+    done = run(need_program("clang-tidy-22"), "--config-file=.clang-tidy", tmp_path / "new.c", "--")
     assert done.returncode != 0 and f"{header}:1:" in done.stdout

@@ -126,7 +126,8 @@ def small_tree(tmp_path, models):
     tree = tmp_path / "tree"
     for folder in "deps", "scripts", "python", "build", "fake":
         (tree / folder).mkdir(parents=True)
-    for name in "deps/lib.sh", "deps/plan.sh", "deps/models.sh", "scripts/build.sh":
+    for name in ("deps/lib.sh", "deps/plan.sh", "deps/models.sh", "scripts/build.sh",
+                 ".python-version"):
         shutil.copy(ROOT / name, tree / name)
     for name in "deps/tools.sh", "deps/install.sh", "fake/cmake":
         (tree / name).symlink_to(shutil.which("true"))

@@ -13,13 +13,13 @@ ROOT = Path(__file__).parents[2]
 BASICS = """bash dirname grep head tail sort cat awk sed comm cut xargs mkdir mktemp ln rm touch
 date env flock sha256sum basename sleep nproc stat cp mv"""
 GOOD = {
-    "cargo": "echo cargo 1.85.0",
-    "cmake": "echo cmake version 3.22.1",
+    "cargo": "echo cargo 1.100.0",
+    "cmake": "echo cmake version 4.4.0",
     "ninja": "echo 1.10.1",
     "pkg-config": "echo 0.29.2",
-    "python3": "echo Python 3.9.2",
+    "python3": "echo Python 3.14.0",
     # It cannot compile a program that includes one of $HEADERS.
-    "c++": """[ "$1" != --version ] || { echo "c++ 10.2.1"; exit; }
+    "c++": """[ "$1" != --version ] || { echo "c++ 16.1.0"; exit; }
         program=$(cat)
         for header in $HEADERS; do case $program in *"<$header>"*) exit 1 ;; esac; done""",
 }
@@ -28,11 +28,7 @@ UBUNTU = {
     "id": "echo 0",
     "dpkg-query": "",
     "apt-get": 'echo "$@" >>"$HOME/apt.log"',
-    "apt-cache": """case $1-$2 in
-        pkgnames-*) printf '%s\\n' cargo-1.91 cargo-1.80 cargo-1.89-doc cargo-1.89 ;;
-        policy-cargo) echo "  Candidate: 1.75.0+dfsg0" ;;
-        policy-cargo-1*) echo "  Candidate: ${2#cargo-}.0+dfsg" ;;
-        esac""",
+    "apt-cache": "",
 }
 
 
@@ -47,7 +43,7 @@ def write_programs(folder, programs):
 def provide(home, programs, missing_headers="", **variables):
     """Runs the script on a system with these programs, of which None is missing."""
     write_programs(home / "bin", GOOD | programs)
-    write_programs(home / "new", {name: GOOD[name] for name in ("cargo", "cmake")})
+    write_programs(home / "new", {"cmake": GOOD["cmake"]})
     for name in BASICS.split():
         (home / "bin" / name).symlink_to(shutil.which(name))
     env = {"PATH": home / "bin", "HOME": home, "HEADERS": missing_headers, **variables}
@@ -55,7 +51,7 @@ def provide(home, programs, missing_headers="", **variables):
     return subprocess.run(command, env=env, capture_output=True, text=True, check=False)
 
 
-@pytest.mark.parametrize("programs", [{}, {"cargo": "echo cargo 1.100.0", "cmake": "echo 4.1"}])
+@pytest.mark.parametrize("programs", [{}, {"cargo": "echo cargo 1.101.0", "cmake": "echo 4.10"}])
 def test_a_system_that_has_everything_needs_no_package_manager(tmp_path, programs):
     done = provide(tmp_path, programs)
     assert (done.returncode, done.stderr) == (0, "")
@@ -66,9 +62,9 @@ def test_one_message_names_all_that_is_missing_or_old(tmp_path):
     done = provide(tmp_path, programs, "zstd.h gumbo.h")
     assert done.returncode == 1 and "micromamba or conda" in done.stderr
     assert [line.strip() for line in done.stderr.splitlines() if line.startswith(" ")] == [
-        "cargo 1.85 or later (this is 1.9)",
-        "cmake 3.22 or later",
-        "python3 3.9 or later (this is 3.6)",
+        "cargo 1.100 or later (this is 1.9)",
+        "cmake 4.4 or later",
+        "python3 3.14 or later (this is 3.6)",
         "gumbo.h with -lgumbo (Debian: libgumbo-dev)",
         "zstd.h with -lzstd (Debian: libzstd-dev)",
     ]
@@ -84,16 +80,14 @@ def test_only_the_old_tool_comes_from_conda_forge(tmp_path):
     done = provide(tmp_path, {"cmake": "echo cmake version 3.18.4", "micromamba": MICROMAMBA})
     assert done.returncode == 0, done.stderr
     asked = (tmp_path / "micromamba.log").read_text()
-    assert asked.endswith("--override-channels -c conda-forge cmake\n")
-    assert not (tmp_path / ".cache/shoal/tools/bin/cargo").exists()
+    assert asked.endswith("--override-channels -c conda-forge cmake>=4.4\n")
+    assert not (tmp_path / ".cache/shoal/tools/bin/c++").exists()
 
 
-def test_ubuntu_gets_the_oldest_cargo_that_is_new_enough(tmp_path):
-    provide(tmp_path, UBUNTU | {"cargo": None})
-    installed = (tmp_path / "apt.log").read_text().split()
-    assert [name for name in installed if name.startswith("cargo")] == ["cargo-1.89"]
-    link = tmp_path / ".cache/shoal/tools/bin/cargo"
-    assert link.readlink() == Path("/usr/lib/rust-1.89/bin/cargo")
+def test_conda_forge_is_not_asked_while_cargo_is_too_old(tmp_path):
+    done = provide(tmp_path, {"cargo": "echo cargo 1.85.0", "micromamba": MICROMAMBA})
+    assert done.returncode == 1 and "rustup" in done.stderr
+    assert not (tmp_path / "micromamba.log").exists()
 
 
 def installs(home):
@@ -137,6 +131,9 @@ def test_only_debian_must_have_the_tools_of_the_tests(tmp_path, monkeypatch, sys
 
 def test_the_probe_finds_what_does_not_compile_or_link_and_forgets_a_success(tmp_path):
     """This is the real compiler, with a list of libraries of the test's own."""
+    shutil.copy(ROOT / ".python-version", tmp_path)
+    tmp_path /= "deps"
+    tmp_path.mkdir()
     for name in "probe.sh", "lib.sh", "plan.sh":
         shutil.copy(ROOT / "deps" / name, tmp_path)
     env = os.environ | {"SHOAL_CACHE": str(tmp_path / "cache"), "CPATH": str(tmp_path)}

@@ -51,7 +51,7 @@ def skewed(node):
 
 
 def backups(node):
-    return {b["name"]: datetime.datetime.fromisoformat(b["created"].replace("Z", "+00:00"))
+    return {b["name"]: datetime.datetime.fromisoformat(b["created"])
             .timestamp() for b in node.ok("GET", "/v1/snapshots")}
 
 

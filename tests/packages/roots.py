@@ -9,7 +9,7 @@ import shutil
 import struct
 
 import pytest
-from python_package import ROOT, run
+from python_package import PYTHON_VERSION, ROOT, run
 
 USER_CACHE = os.environ.get("XDG_CACHE_HOME") or pathlib.Path.home() / ".cache"
 CACHE = pathlib.Path(os.environ.get("SHOAL_CACHE") or f"{USER_CACHE}/shoal")
@@ -52,24 +52,39 @@ def debian(release, *packages):
     return cached(release, packages, make)
 
 
+def micromamba():
+    return shutil.which("micromamba") or pytest.skip("micromamba is not installed")
+
+
+def from_conda_forge(folder, *packages):
+    run(micromamba(), "create", "-y", "-q", "-c", "conda-forge", "--always-copy", "-p", folder,
+        *packages)
+
+
+def python():
+    """A Python that can be copied into any root."""
+    return cached("python", PYTHON_VERSION,
+                  lambda folder: from_conda_forge(folder, f"python={PYTHON_VERSION}", "pip"))
+
+
+def rust():
+    """This machine's toolchain, which works wherever it is copied."""
+    return pathlib.Path(run("rustc", "--print", "sysroot").strip())
+
+
 def glibc_2_28():
-    """conda-forge's copy of glibc 2.28, GCC 8's C++ runtime, and Python 3.9 in /python."""
+    """conda-forge's copy of glibc 2.28, and GCC 8's C++ runtime."""
     system = ["sysroot_linux-64=2.28", "libstdcxx-ng=8.5", "libgcc-ng=8.5"]
-    python = ["python=3.9", "pip"]
 
     def make(folder):
-        if shutil.which("micromamba") is None:
-            pytest.skip("glibc 2.28 comes from conda-forge, and micromamba is not installed")
-        create = ["micromamba", "create", "-y", "-q", "-c", "conda-forge", "--always-copy", "-p"]
-        run(*create, folder / "system", *system)
-        run(*create, folder / "python", *python)
+        from_conda_forge(folder / "system", *system)
         shutil.copytree(folder / "system/x86_64-conda-linux-gnu/sysroot/lib64", folder / "lib64",
                         symlinks=True)
         for name in "libstdc++.so.6", "libgcc_s.so.1":
             shutil.copy(folder / "system/lib" / name, folder / "lib64")
         shutil.rmtree(folder / "system")
 
-    return cached("glibc-2-28", (system, python), make)
+    return cached("glibc-2-28", system, make)
 
 
 def refuse_calls_after_linux_4_18():
@@ -99,6 +114,9 @@ class System:
         file = self.folder / "changes" / path.lstrip("/")
         file.parent.mkdir(parents=True, exist_ok=True)
         file.write_bytes(content)
+
+    def copy(self, folder, path):
+        shutil.copytree(folder, self.folder / "changes" / path.lstrip("/"), symlinks=True)
 
     def run(self, *command, **variables):
         """Only the variables that lead to the hub are passed on, and none about certificates."""

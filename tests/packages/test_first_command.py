@@ -9,7 +9,6 @@ import ssl
 import subprocess
 from pathlib import Path
 
-import pytest
 import roots
 from hub_mirror import PINNED, Mirror
 from python_package import ROOT
@@ -63,21 +62,21 @@ def check(printed, home, hub):
             assert re.findall(r" -O\d", command["command"])[-1] == " -O3"
 
 
-def in_debian(release, folder, hub, *prefix, with_micromamba, script=SCRIPT):
-    """The system has git and make, and nothing else that the build needs."""
+def in_debian(release, folder, hub, *prefix, script=SCRIPT):
+    """The system has git, make, Rust and micromamba, and nothing else that the build needs."""
     clone = folder / "given"
     subprocess.run(["git", "clone", "-q", "--bare", ROOT, clone], check=True)
     system = roots.System(roots.debian(release, "git", "make", "ca-certificates"), folder, clone)
     system.write(CERTIFICATES, Path(ssl.get_default_verify_paths().cafile).read_bytes())
     home = folder / "changes/srv"
-    if with_micromamba:
-        micromamba = shutil.which("micromamba") or pytest.skip("micromamba is not installed")
-        (folder / "changes/usr/bin").mkdir(parents=True)
-        shutil.copy(micromamba, folder / "changes/usr/bin")
+    system.copy(roots.rust(), "/opt/rust")
+    (folder / "changes/usr/bin").mkdir(parents=True)
+    shutil.copy(roots.micromamba(), folder / "changes/usr/bin")
     if prefix:
         for owned in home, clone:
             os.chown(owned, 1000, 1000)
     variables = dict.fromkeys(TRUSTING, CERTIFICATES) | {"HF_ENDPOINT": hub.url}
+    variables["PATH"] = "/opt/rust/bin:/usr/sbin:/usr/bin:/sbin:/bin"
     return system.run(*prefix, "bash", "-ec", script, "-", "/given", **variables), home
 
 
@@ -90,16 +89,15 @@ def test_this_system(tmp_path):
         check(printed, tmp_path, hub)
 
 
-def test_debian_11_with_cargo_and_cmake_of_conda_forge(tmp_path):
+def test_debian_11_with_the_tools_of_conda_forge(tmp_path):
     with Mirror() as hub:
-        check(*in_debian("bullseye", tmp_path, hub, with_micromamba=True), hub)
+        check(*in_debian("bullseye", tmp_path, hub), hub)
 
 
 def test_debian_13_with_a_dead_source_a_conflicting_package_and_a_lost_commit(tmp_path):
     with Mirror() as hub:
         hub.gone = {PINNED["ibm-granite/granite-embedding-97m-multilingual-r2"]}
-        printed, home = in_debian("trixie", tmp_path, hub, with_micromamba=False,
-                                  script=ON_A_USED_MACHINE)
+        printed, home = in_debian("trixie", tmp_path, hub, script=ON_A_USED_MACHINE)
         check(printed, home, hub)
     assert "libcurl4-gnutls-dev" in (home / "before").read_text()
     assert (home / "removed").read_text() == ""
@@ -107,4 +105,4 @@ def test_debian_13_with_a_dead_source_a_conflicting_package_and_a_lost_commit(tm
 
 def test_without_root(tmp_path):
     with Mirror() as hub:
-        check(*in_debian("bullseye", tmp_path, hub, *AS_USER, with_micromamba=True), hub)
+        check(*in_debian("bullseye", tmp_path, hub, *AS_USER), hub)

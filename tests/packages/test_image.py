@@ -18,7 +18,8 @@ path-exclude /usr/share/man/*
 
 @pytest.fixture(scope="module")
 def buildah(tmp_path_factory):
-    """Its store has the image `base`: a small Debian 12 that trusts what this machine trusts."""
+    """Its store has the image `base`: a small Debian 12 that trusts what this machine trusts.
+    `tools` has Rust and micromamba where their own images have them."""
     debian = roots.debian("bookworm", "base-files")
     folder = tmp_path_factory.mktemp("store")
     command = ["buildah", "--root", folder / "root", "--runroot", folder / "run"]
@@ -30,8 +31,13 @@ def buildah(tmp_path_factory):
     run(*command, "copy", base, Path(ssl.get_default_verify_paths().cafile).resolve(),
         "/usr/local/share/ca-certificates/machine.crt")  # fmt: skip
     run(*command, "config", "--env", "PIP_CERT=/etc/ssl/certs/ca-certificates.crt",
-        "--env", "PATH=/usr/sbin:/usr/bin:/sbin:/bin", base)  # fmt: skip
+        "--env", "MAMBA_SSL_VERIFY=/etc/ssl/certs/ca-certificates.crt",
+        "--env", "PATH=/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", base)  # fmt: skip
     run(*command, "commit", "--rm", base, "localhost/base")
+    tools = run(*command, "from", "scratch").strip()
+    run(*command, "copy", tools, roots.rust(), "/usr/local/rustup/toolchains/stable")
+    run(*command, "copy", tools, roots.micromamba(), "/bin/micromamba")
+    run(*command, "commit", "--rm", tools, "localhost/tools")
     yield command
     run(*command, "rm", "--all")
     run(*command, "rmi", "--all", "--force")
@@ -41,7 +47,8 @@ def buildah(tmp_path_factory):
 def test_one_build_makes_an_image_that_serves(buildah, tmp_path, kind, target):
     run("git", "clone", "-q", "--config", "core.autocrlf=true", ROOT, tmp_path)  # as on Windows
     subprocess.run([*buildah, "build", "--layers", "--isolation", "chroot", "--pull-never",
-                    "--build-arg", "BASE=localhost/base", *target, "-t", kind, tmp_path],
+                    "--build-arg", "BASE=localhost/base", "--build-arg", "RUST=localhost/tools",
+                    "--build-arg", "MICROMAMBA=localhost/tools", *target, "-t", kind, tmp_path],
                    check=True)  # fmt: skip
     container = run(*buildah, "from", "--pull-never", kind).strip()
     # The image has its models, so it gets no network but a loopback of its own.

@@ -48,6 +48,7 @@ def trusted_here():
 
 def with_files(root, folder, wheel):
     system = roots.System(root, folder, MODELS.resolve())
+    system.copy(roots.python(), "/python")
     system.write(f"/srv/{wheel.name}", wheel.read_bytes())
     for name, text in NOTES.items():
         system.write(f"/srv/notes/{name}", text.encode())
@@ -60,8 +61,8 @@ def with_files(root, folder, wheel):
 
 
 def debian_with(wheel, release, folder):
-    system = with_files(roots.debian(release, "python3-venv", "tesseract-ocr"), folder, wheel)
-    system.run("python3", "-m", "venv", "venv")
+    system = with_files(roots.debian(release, "ca-certificates", "tesseract-ocr"), folder, wheel)
+    system.run("/python/bin/python3", "-m", "venv", "venv")
     system.run("venv/bin/pip", "install", "--no-index", "--no-compile", wheel.name)
     return system
 

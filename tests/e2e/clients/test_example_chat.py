@@ -2,6 +2,7 @@
 for pictures of the page, such as the guide's."""
 
 import contextlib
+import itertools
 import os
 import pathlib
 import re
@@ -249,7 +250,7 @@ def guide(language):
     """Returns the guide's program in a language, and what the guide says that it prints."""
     blocks = re.findall(r"^```(\w+)\n(.*?)^```$", (ROOT / "docs/application.md").read_text(),
                         re.MULTILINE | re.DOTALL)
-    printed = [text for (before, _), (kind, text) in zip(blocks, blocks[1:])
+    printed = [text for (before, _), (kind, text) in itertools.pairwise(blocks)
                if (before, kind) == (language, "text")]
     return "".join(text for kind, text in blocks if kind == language), "".join(printed)
 

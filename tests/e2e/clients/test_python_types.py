@@ -6,7 +6,7 @@ from python_package import ROOT, run
 
 # Under --strict, a comment that ignores an error which is not there is an error itself.
 PROGRAM = """
-from typing_extensions import assert_type
+from typing import assert_type
 import shoal, shoal.aio
 
 async def main() -> None:
