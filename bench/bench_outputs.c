@@ -73,7 +73,7 @@ static uint32_t put_logits(struct outputs_bench *b, struct slice text, struct js
         model__batch_put(&b->context.batch, tokens[i], (llama_pos)i, 0, i + 1 == len);
     }
     mem_free(tokens);
-    must(b, llama_decode(b->context.ctx, b->context.batch) == 0 ? SHOAL_OK : SHOAL_EIO);
+    must(b, model__decode(&b->context) == 0 ? SHOAL_OK : SHOAL_EIO);
     json_put_floats(w, llama_get_logits_ith(b->context.ctx, -1),
                     (size_t)llama_vocab_n_tokens(b->model.vocab));
     return (uint32_t)len;

@@ -125,7 +125,7 @@ static uint32_t text_begin(const struct embed_call *c, size_t text)
 
 /* --- the workers ---------------------------------------------------------------------------- */
 
-static void batch_put(struct llama_batch *b, const struct embed_call *c, size_t text, size_t seq)
+static void batch_put(struct model_batch *b, const struct embed_call *c, size_t text, size_t seq)
 {
     llama_pos pos = 0;
     for (uint32_t i = text_begin(c, text); i < c->ends[text]; i++, pos++) {
@@ -134,7 +134,7 @@ static void batch_put(struct llama_batch *b, const struct embed_call *c, size_t 
 }
 
 /* Fills the batch with at least one text when there is one. */
-static size_t batch_fill(struct embedder *e, struct llama_batch *batch, struct batch_text *texts)
+static size_t batch_fill(struct embedder *e, struct model_batch *batch, struct batch_text *texts)
 {
     assert(mutex_is_held(&e->lock));
     size_t n = 0;

@@ -33,7 +33,7 @@
 /* At the start it reads a few tokens to learn this, then as many as take about so long. */
 #define PROBE_TOKENS 16
 #define PROBE_MS 250
-/* What llama_decode returns when it was told to stop. */
+/* What model__decode returns when it was told to stop. */
 #define DECODE_ABORTED 2
 
 struct generator {
@@ -227,7 +227,7 @@ static void fail_all(struct slot *const *slots, uint32_t len, enum shoal_err rc,
 /* Runs the batch. The parts of a split model would otherwise still be computing on return. */
 static int32_t decode(const struct model_context *context)
 {
-    const int32_t rc = llama_decode(context->ctx, context->batch);
+    const int32_t rc = model__decode(context);
     llama_synchronize(context->ctx);
     return rc;
 }

@@ -476,15 +476,29 @@ enum shoal_err model__context_init(const struct model *m, const struct llama_con
     if (out->ctx == NULL) {
         return err_set(why, SHOAL_EINVAL, "libllama makes no context: %s", reason);
     }
-    out->batch = llama_batch_init((int32_t)params->n_batch, 0, 1);
-    return out->batch.token == NULL ? SHOAL_ENOMEM : SHOAL_OK;
+    out->given = llama_batch_ext_init(out->ctx);
+    out->batch.tokens = mem_array(params->n_batch, sizeof(*out->batch.tokens));
+    return out->batch.tokens == NULL ? SHOAL_ENOMEM : SHOAL_OK;
+}
+
+int32_t model__decode(const struct model_context *c)
+{
+    llama_batch_ext_clear(c->given);
+    for (int32_t i = 0; i < c->batch.n_tokens; i++) {
+        const struct model_token *t = &c->batch.tokens[i];
+        if (llama_batch_ext_add_token(c->given, t->seq, t->id) != i ||
+            !llama_batch_ext_set_pos(c->given, i, &t->pos) ||
+            !llama_batch_ext_set_output_logits(c->given, i, t->has_output)) {
+            return -1;
+        }
+    }
+    return llama_process(c->ctx, LLAMA_PROCESS_TYPE_DECODE, c->given);
 }
 
 void model__context_release(struct model_context *c)
 {
-    if (c->batch.token != NULL) {
-        llama_batch_free(c->batch);
-    }
+    mem_free(c->batch.tokens);
+    llama_batch_ext_free(c->given);
     if (c->ctx != NULL) {
         llama_free(c->ctx);
     }

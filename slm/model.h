@@ -53,10 +53,22 @@ bool model__has_classifier(const char *path);
 /* Number of threads for a config's value: itself, or thread_cores() for 0. */
 uint32_t model__threads(uint32_t configured);
 
+/* The tokens of one step. Our own encoders read them too, and libllama's batch is opaque. */
+struct model_batch {
+    struct model_token {
+        llama_token id;
+        llama_pos pos;
+        llama_seq_id seq;
+        bool has_output;
+    } * tokens; /* owned */
+    int32_t n_tokens;
+};
+
 /* What a model computes in: libllama's context, and the batch of tokens that is given to it. */
 struct model_context {
     struct llama_context *ctx;
-    struct llama_batch batch; /* It has room for params->n_batch tokens. */
+    struct llama_batch_ext *given; /* the copy of the batch for `ctx` */
+    struct model_batch batch; /* It has room for params->n_batch tokens. */
 };
 /* The caller releases *out after a failure, too. SHOAL_EINVAL says what libllama does not like;
  * SHOAL_ENOMEM. */
@@ -65,17 +77,14 @@ SHOAL_MUST_CHECK enum shoal_err model__context_init(const struct model *m,
                                                     struct model_context *out, struct errbuf *why);
 /* A zeroed context is fine. */
 void model__context_release(struct model_context *c);
+/* Has libllama compute the batch, and returns what llama_process does: 0, or -1 for a bad batch. */
+int32_t model__decode(const struct model_context *c);
 
 /* Appends a token at a position of a sequence. `has_output` asks for its logits or its vector. */
-static inline void model__batch_put(struct llama_batch *b, llama_token token, llama_pos pos,
+static inline void model__batch_put(struct model_batch *b, llama_token token, llama_pos pos,
                                     llama_seq_id seq, bool has_output)
 {
-    const int32_t at = b->n_tokens++;
-    b->token[at] = token;
-    b->pos[at] = pos;
-    b->n_seq_id[at] = 1;
-    b->seq_id[at][0] = seq;
-    b->logits[at] = (int8_t)has_output;
+    b->tokens[b->n_tokens++] = (struct model_token){ token, pos, seq, has_output };
 }
 
 /* Tokens of the text in a new array (mem_free), *len_out of them; `marks` adds the model's own

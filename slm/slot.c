@@ -136,7 +136,7 @@ void slot__plan_write(struct slot *slot, uint32_t draft_max)
 
 void slot__feed(struct slot *slot)
 {
-    struct llama_batch *batch = &slot->cache->decoder->context.batch;
+    struct model_batch *batch = &slot->cache->decoder->context.batch;
     const bool writes = slot__unread(slot) == 0;
     slot->row = batch->n_tokens;
     for (uint32_t at = slot->past; at < slot->past + slot->fed; at++) {

@@ -41,7 +41,11 @@ install(FILES "${LLAMA_SOURCE}/ggml/src/ggml-backend-impl.h" "${LLAMA_SOURCE}/gg
     "${LLAMA_SOURCE}/ggml/src/ggml-common.h" DESTINATION include)
 
 # slm/split/rpc.cpp includes the source of ggml's RPC back end, and stands in for its transport.
-file(READ "${LLAMA_SOURCE}/ggml/src/ggml-rpc/ggml-rpc.cpp" rpc)
-string(REPLACE "#include \"transport.h\"" "" rpc "${rpc}")
+set(rpc "")
+foreach(name log.h log.cpp ggml-rpc.cpp)
+    file(READ "${LLAMA_SOURCE}/ggml/src/ggml-rpc/${name}" text)
+    string(REGEX REPLACE "#include \"(transport|log)\\.h\"" "" text "${text}")
+    string(APPEND rpc "${text}")
+endforeach()
 file(WRITE "${CMAKE_CURRENT_BINARY_DIR}/ggml-rpc-source.h" "${rpc}")
 install(FILES "${CMAKE_CURRENT_BINARY_DIR}/ggml-rpc-source.h" DESTINATION include)

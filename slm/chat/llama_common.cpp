@@ -25,6 +25,7 @@ struct jinja_template {
 struct chat_layout {
     common_chat_params params;
     common_chat_parser_params parser;
+    std::string prompt;
     layout_facts facts = {};
     std::vector<slice> triggers;
     std::vector<slice> marks;
@@ -93,7 +94,8 @@ void describe(chat_layout &layout)
             layout.triggers.push_back(slice_of(trigger.value));
         }
     }
-    facts.prompt = slice_of(params.prompt);
+    layout.prompt = params.prompt.str();
+    facts.prompt = slice_of(layout.prompt);
     facts.grammar = slice_of(params.grammar);
     facts.is_lazy = params.grammar_lazy;
     facts.triggers = { layout.triggers.data(), layout.triggers.size() };
@@ -103,8 +105,7 @@ void describe(chat_layout &layout)
         facts.thought_end = slice_of(params.thinking_end_tags.front());
     }
     layout.parser.format = params.format;
-    layout.parser.generation_prompt = params.generation_prompt;
-    layout.parser.reasoning_format = COMMON_REASONING_FORMAT_DEEPSEEK;
+    layout.parser.generation_prompt = common_chat_input(params.generation_prompt);
 }
 
 common_peg_parser generic_answer(common_chat_peg_builder &p, const layout_request &request)
@@ -169,6 +170,8 @@ shoal_err llama_common__open(const llama_model *model, slice source, jinja_templ
         (void)jinja::parse_from_tokens(jinja::lexer().tokenize(text));
         t->is_jinja = text.find('{') != std::string::npos;
         t->templates = common_chat_templates_init(model, string_of(source), "<s>", "</s>");
+        // Answers are parsed as text, so parsers and grammars must not ask for particular tokens.
+        common_chat_templates_set_specials(t->templates.get(), {});
         *out = t.release();
     });
 }
@@ -182,8 +185,9 @@ bool llama_common__shows_tools(const jinja_template *t)
 {
     bool shows = false;
     (void)guarded(nullptr, [&] {
-        auto caps = common_chat_templates_get_caps(t->templates.get());
-        shows = t->is_jinja && caps["supports_tools"] && caps["supports_tool_calls"];
+        const common_json caps = common_chat_templates_get_caps(t->templates.get());
+        shows = t->is_jinja && caps.at("supports_tools").get<bool>() &&
+                caps.at("supports_tool_calls").get<bool>();
     });
     return shows;
 }
@@ -219,9 +223,7 @@ shoal_err llama_common__apply(const jinja_template *t, const layout_request *req
         }
         auto layout = std::make_unique<chat_layout>();
         layout->params = common_chat_templates_apply(t->templates.get(), inputs);
-        if (!layout->params.parser.empty()) {
-            layout->parser.parser.load(layout->params.parser);
-        }
+        layout->parser.parser = std::move(layout->params.parser);
         describe(*layout);
         *out = layout.release();
     });
@@ -262,7 +264,8 @@ shoal_err llama_common__parse(chat_layout *layout, slice text, bool is_partial, 
 {
     *out = {};
     return guarded(why, [&] {
-        layout->message = common_chat_parse(string_of(text), is_partial, layout->parser);
+        layout->message = common_chat_parse(common_chat_input(string_of(text)), is_partial,
+                                            layout->parser);
         layout->calls.clear();
         for (const common_chat_tool_call &call : layout->message.tool_calls) {
             layout->calls.push_back({ {}, slice_of(call.name), slice_of(call.arguments) });

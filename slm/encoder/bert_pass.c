@@ -46,7 +46,7 @@ struct bert_pass {
     size_t stride;
 
     /* The step that is being computed. */
-    const struct llama_batch *batch;
+    const struct model_batch *batch;
     size_t second_type_from;
     const struct bert_layer *layer;
     size_t tiles_len;
@@ -191,7 +191,7 @@ static void put_angles(const struct bert_pass *p, size_t first, size_t len, floa
             const float step = powf(p->bert->rope_bases[base], -(float)f / (float)half);
             float *cosine = rows + base * 2 * half + f;
             for (size_t t = 0; t < len; t++, cosine += width) {
-                sincosf((float)p->batch->pos[first + t] * step, cosine + half, cosine);
+                sincosf((float)p->batch->tokens[first + t].pos * step, cosine + half, cosine);
             }
         }
     }
@@ -210,9 +210,9 @@ static bool embed(void *arg, size_t group, unsigned worker)
         const size_t len = min_u64(lanes, (size_t)p->batch->n_tokens - first);
         for (size_t t = 0; t < len; t++) {
             float *row = rows + t * b->dim;
-            bert__table_row(&b->words, (size_t)p->batch->token[first + t], row);
+            bert__table_row(&b->words, (size_t)p->batch->tokens[first + t].id, row);
             if (b->positions.rows != NULL) {
-                add_row(&b->positions, (size_t)p->batch->pos[first + t], row, spare);
+                add_row(&b->positions, (size_t)p->batch->tokens[first + t].pos, row, spare);
             }
             if (b->types.rows != NULL) {
                 const bool is_second = p->second_type_from > 0 && first + t >= p->second_type_from;
@@ -324,10 +324,10 @@ static void attend(const struct bert_pass *p, const struct bert_scratch *s, stru
     const size_t tokens = (size_t)p->batch->n_tokens;
     const size_t tile_floats = p->bert->dim * lanes;
     memset(s->tiles + (g.len - 1) * tile_floats, 0, tile_floats * sizeof(float));
-    size_t begin = g.first * lanes - (size_t)p->batch->pos[g.first * lanes];
+    size_t begin = g.first * lanes - (size_t)p->batch->tokens[g.first * lanes].pos;
     while (begin < min_u64(tokens, (g.first + g.len) * lanes)) {
         size_t end = begin + 1;
-        while (end < tokens && p->batch->pos[end] != 0) {
+        while (end < tokens && p->batch->tokens[end].pos != 0) {
             end++;
         }
         for (size_t head = 0; head < p->bert->heads; head++) {
@@ -398,12 +398,12 @@ static void run_step(struct bert_pass *p, pool_part_fn *step, size_t tokens)
     pool_each(p->helpers, p->threads - 1, p->groups_len, step, p);
 }
 
-const float *bert_pass__run(struct bert_pass *p, const struct llama_batch *batch, size_t wanted,
+const float *bert_pass__run(struct bert_pass *p, const struct model_batch *batch, size_t wanted,
                             size_t second_type_from)
 {
     const struct bert *b = p->bert;
     const size_t tokens = (size_t)batch->n_tokens;
-    assert(wanted > 0 && wanted <= tokens && tokens <= p->tokens_max && batch->pos[0] == 0);
+    assert(wanted > 0 && wanted <= tokens && tokens <= p->tokens_max && batch->tokens[0].pos == 0);
     p->batch = batch;
     p->second_type_from = second_type_from;
     run_step(p, embed, tokens);

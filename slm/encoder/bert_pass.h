@@ -9,6 +9,7 @@
 
 #include "base/err.h"
 #include "slm/encoder/bert.h"
+#include "slm/model.h"
 
 struct bert_pass;
 
@@ -22,7 +23,7 @@ void bert_pass__free(struct bert_pass *p); /* NULL is fine */
 /* Computes the batch, in which position 0 begins a text. Returns the final states of its first
  * `wanted` tokens, as rows of dim floats that are valid until the next call. Unless
  * `second_type_from` is 0, the tokens from there on get the second row of the model's types. */
-const float *bert_pass__run(struct bert_pass *p, const struct llama_batch *batch, size_t wanted,
+const float *bert_pass__run(struct bert_pass *p, const struct model_batch *batch, size_t wanted,
                             size_t second_type_from);
 
 #endif

@@ -36,9 +36,9 @@ enum shoal_err encoder_pass__init(struct encoder_pass *p, const struct model *m,
         return err_set(why, SHOAL_EINVAL, "the file of %s lacks a part of its classifier",
                        m->info.name);
     }
-    p->context.batch = llama_batch_init((int32_t)config->tokens_max, 0, 1);
+    p->context.batch.tokens = mem_array(config->tokens_max, sizeof(struct model_token));
     p->outputs = mem_array(config->texts_max + 2, m->bert->width_max * sizeof(*p->outputs));
-    if (p->context.batch.token == NULL || p->outputs == NULL) {
+    if (p->context.batch.tokens == NULL || p->outputs == NULL) {
         return SHOAL_ENOMEM;
     }
     return bert_pass__new(m->bert, config->tokens_max, config->threads, &p->bert_pass, why);
@@ -130,21 +130,21 @@ static void pool_text(const struct encoder_pass *p, const float *states, size_t 
 
 bool encoder_pass__run(struct encoder_pass *p)
 {
-    const struct llama_batch *batch = &p->context.batch;
+    const struct model_batch *batch = &p->context.batch;
     if (p->bert == NULL) {
         /* A decoder that is used as an encoder would remember the batch before. */
         llama_memory_clear(llama_get_memory(p->context.ctx), false);
-        return llama_decode(p->context.ctx, *batch) == 0;
+        return model__decode(&p->context) == 0;
     }
     const size_t len = (size_t)batch->n_tokens;
     const bool is_first_enough = !p->wants_all_states && token_pooling(p) == LLAMA_POOLING_TYPE_CLS;
     p->states = bert_pass__run(p->bert_pass, batch,
-                               is_first_enough ? len - (size_t)batch->pos[len - 1] : len,
+                               is_first_enough ? len - (size_t)batch->tokens[len - 1].pos : len,
                                p->second_type_from);
     float *out = p->outputs;
     for (size_t end = 1; p->pooling != LLAMA_POOLING_TYPE_NONE && end <= len; end++) {
-        if (end == len || batch->pos[end] == 0) {
-            const size_t text_len = (size_t)batch->pos[end - 1] + 1;
+        if (end == len || batch->tokens[end].pos == 0) {
+            const size_t text_len = (size_t)batch->tokens[end - 1].pos + 1;
             pool_text(p, p->states + (end - text_len) * p->bert->dim, text_len, out);
             out += p->bert->width_max;
         }

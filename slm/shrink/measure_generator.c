@@ -96,7 +96,7 @@ static bool on_node(struct ggml_tensor *t, bool asks, void *arg)
 static enum shoal_err decode(struct generator_probe *p, const llama_token *tokens, size_t first,
                              size_t end, bool has_all_logits, struct errbuf *why)
 {
-    struct llama_batch *batch = &p->context.batch;
+    struct model_batch *batch = &p->context.batch;
     if (first == 0) {
         llama_memory_clear(llama_get_memory(p->context.ctx), true);
     }
@@ -104,7 +104,7 @@ static enum shoal_err decode(struct generator_probe *p, const llama_token *token
     for (size_t i = first; i < end; i++) {
         model__batch_put(batch, tokens[i], (llama_pos)i, 0, has_all_logits || i + 1 == end);
     }
-    if (llama_decode(p->context.ctx, *batch) != 0) {
+    if (model__decode(&p->context) != 0) {
         return err_set(why, SHOAL_EIO, "the model failed on a text");
     }
     llama_synchronize(p->context.ctx);

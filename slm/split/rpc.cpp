@@ -46,6 +46,10 @@ struct socket_t {
     static void update_caps(const uint8_t *)
     {
     }
+    static const char *transport_name()
+    {
+        return "channel";
+    }
     static socket_ptr accept()
     {
         return nullptr;
@@ -83,10 +87,12 @@ namespace
 
 constexpr size_t CLIENTS_MAX = 64;
 constexpr size_t COMMAND_HEAD = 1 + sizeof(uint64_t); // its number and its size
-constexpr size_t COMMAND_KEPT = COMMAND_HEAD + sizeof(rpc_msg_get_tensor_req);
+constexpr size_t COMMAND_KEPT = COMMAND_HEAD + sizeof(rpc_msg_get_tensor_2d_req);
 constexpr uint64_t ALIGNMENT = 64;
 
 std::mutex clients_mutex;
+// A head may ask a part to connect to other parts. It must not reach this process's own channels.
+thread_local bool is_serving;
 
 rpc_client *clients()
 {
@@ -103,7 +109,7 @@ Request request_of(const std::vector<uint8_t> &command)
     return request;
 }
 
-static_assert(RPC_CMD_COUNT == 19, "the two functions below must know every command with a reply");
+static_assert(RPC_CMD_COUNT == 24, "the two functions below must know every command with a reply");
 
 uint64_t reply_size(const std::vector<uint8_t> &command)
 {
@@ -113,6 +119,11 @@ uint64_t reply_size(const std::vector<uint8_t> &command)
     case RPC_CMD_ALLOC_BUFFER: return sizeof(rpc_msg_alloc_buffer_rsp);
     case RPC_CMD_GET_DEVICE_MEMORY: return sizeof(rpc_msg_get_device_memory_rsp);
     case RPC_CMD_GET_TENSOR: return request_of<rpc_msg_get_tensor_req>(command).size;
+    case RPC_CMD_GET_TENSOR_2D: {
+        const auto request = request_of<rpc_msg_get_tensor_2d_req>(command);
+        return request.size * request.n_copies;
+    }
+    case RPC_CMD_COMM_INIT:
     case RPC_CMD_SET_TENSOR_HASH:
     case RPC_CMD_COPY_TENSOR: return sizeof(uint8_t);
     default: return sizeof(uint64_t); // a size or an address
@@ -188,6 +199,9 @@ bool socket_t::recv_data(void *data, size_t size)
 
 socket_ptr socket_t::connect(const char *, int port)
 {
+    if (is_serving) {
+        return nullptr;
+    }
     auto socket = std::make_shared<socket_t>();
     socket->channel = clients()[port].channel;
     socket->is_client = true;
@@ -241,6 +255,7 @@ void rpc__disconnect(rpc_client *client)
 
 void rpc__serve(const rpc_channel *channel, ggml_backend_t backend)
 {
+    is_serving = true;
     try {
         auto socket = std::make_shared<socket_t>();
         socket->channel = *channel;
@@ -248,6 +263,7 @@ void rpc__serve(const rpc_channel *channel, ggml_backend_t backend)
     } catch (const std::exception &e) { // The part ends, and its head is told so.
         GGML_LOG_ERROR("a part of a split model has failed: %s\n", e.what());
     }
+    is_serving = false;
 }
 
 #else // The quick build leaves the back end out, and rpc_protocol keeps callers from the rest.
