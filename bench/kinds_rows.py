@@ -168,7 +168,7 @@ def first_page(make: MakeFilter | None, p: Points, number: int) -> Question:
         rows = rows[passing]
     # Ids begin with these bits, except for those that give a UUID its version.
     first = rows[np.argsort(p.id_bits[rows])[:2 * K]]
-    return request, [row_of(point_id) for point_id in sorted(map(p.id, first))[:K]]
+    return request, [row_of(point_id) for point_id in sorted(map(p.id, first.tolist()))[:K]]
 
 
 def ordered(p: Points, number: int) -> Question:

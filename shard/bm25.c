@@ -263,6 +263,7 @@ static bool admit_rows(struct bm25_ranking *r, struct bm25_admission *a, const u
         rows = kept;
     }
     for (uint32_t i = 0; i < len; i++) {
+        /* NOLINTNEXTLINE(clang-analyzer-core.CallAndMessage): a row is written before it counts */
         norms[i] = (float)word_segment_length(segment, rows[i]);
     }
     for (uint32_t i = 0; i < len; i++) {

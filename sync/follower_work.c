@@ -63,7 +63,9 @@ int follower__open(const struct follower *f, const struct follower_root *root, c
         errno = ENOENT;
         return -1;
     }
-    errno = errno == ELOOP || errno == ENOTDIR ? ENOENT : errno;
+    if (fd < 0 && (errno == ELOOP || errno == ENOTDIR)) {
+        errno = ENOENT;
+    }
     return fd;
 }
 

@@ -5,7 +5,7 @@
 
 #include <unistd.h>
 
-/* NOLINTBEGIN(*-reserved-identifier,cert-dcl*,*-identifier-naming) */
+/* NOLINTBEGIN(*-reserved-identifier,cert-dcl*,*-identifier-naming,*-redundant-parentheses) */
 __typeof__(getaddrinfo) __real_getaddrinfo, __wrap_getaddrinfo;
 
 int __wrap_getaddrinfo(const char *host, const char *port, const struct addrinfo *hints,

@@ -110,7 +110,7 @@ export function withTables(text, citations) {
   );
   /** @type {(string | Block)[]} */
   const parts = [];
-  for (let rest = text; ; ) {
+  for (let rest = text; ;) {
     const [next] = rows
       .map((each, i) => ({ ...each, i, at: rest.indexOf(each.line) }))
       .filter(({ at }) => at >= 0)

@@ -49,7 +49,7 @@ CLONED static void find_best(struct list_order *o, uint32_t from)
 CLONED static void rank_block(const float *keys, uint32_t len, uint32_t *restrict rough)
 {
     for (uint32_t i = 0; i < PQ_BLOCK; i++) {
-        rough[i] = rank_of(keys[i] == keys[i] ? keys[i] : -INFINITY) | (i < len ? 0 : NONE);
+        rough[i] = rank_of(isnan(keys[i]) ? -INFINITY : keys[i]) | (i < len ? 0 : NONE);
     }
 }
 

@@ -5,7 +5,7 @@
 #include <stddef.h>
 
 /* All tests for harm, of all stages, share a chance of 1 in 100. */
-#define HARM_WEALTH (100.0 * ROLLOUT_STAGES * ROLLOUT_MEASURES)
+#define HARM_WEALTH (100.0 * ROLLOUT_STAGES * (double)ROLLOUT_MEASURES)
 #define PASS_WEALTH 20.0
 /* A stage does not wait for answers to questions if they are fewer than one in so many requests. */
 #define ANSWERS_RARE 10

@@ -7,7 +7,10 @@ enum shoal_err neighbours_find(const struct answer_search *s, const struct passa
     struct open_document d = { s->collection, s->ctx, s->filter, p->document, .tenant = p->tenant };
     struct excerpt *e = &out->excerpt;
     *out = (struct neighbours){ .found = arena_array(arena, 1, sizeof(*out->found)) };
-    enum shoal_err rc = out->found == NULL ? SHOAL_ENOMEM : documents_open(&d, why);
+    if (out->found == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    enum shoal_err rc = documents_open(&d, why);
     const size_t at = documents_find_chunk(&d, &p->id);
     const bool is_skipped = query_may_skip(s->ctx, rc, why);
     if (rc == SHOAL_ENOTFOUND || is_skipped || (rc == SHOAL_OK && at == d.chunks_len)) {

@@ -142,6 +142,7 @@ llama_sampler *lazy_grammar(const llama_vocab *vocab, const char *rules, const c
 {
     std::vector<std::string> patterns;
     std::vector<const char *> pointers;
+    patterns.reserve(layout.params.grammar_triggers.size());
     for (const common_grammar_trigger &trigger : layout.params.grammar_triggers) {
         patterns.push_back(pattern_of(trigger));
     }

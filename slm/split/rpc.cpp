@@ -61,14 +61,19 @@ struct socket_t {
     static socket_ptr connect(const char *host, int port);
 };
 
-static bool rpc_transport_init()
+namespace
+{
+
+bool rpc_transport_init()
 {
     return true;
 }
 
-static void rpc_transport_shutdown()
+void rpc_transport_shutdown()
 {
 }
+
+} // namespace
 
 #include <ggml-rpc-source.h>
 

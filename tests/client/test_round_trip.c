@@ -410,7 +410,7 @@ static void test_a_write_with_the_same_operation_id_is_applied_once(void **state
 {
     struct fixture *f = *state;
     char why[SHOAL_WHY_MAX];
-    const uint8_t op_id[16] = "operation-number";
+    const uint8_t op_id[16] = "first-operation";
     const struct shoal_id id = shoal_id_number(1000);
     const float vector[DIM] = { 1000 };
     const struct shoal_points points = {

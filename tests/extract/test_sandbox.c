@@ -143,7 +143,7 @@ static void test_rights_are_gone(void **state)
 
 static bool spins(void)
 {
-    for (volatile unsigned i = 0;; i++) {
+    for (;;) {
     }
     return true;
 }

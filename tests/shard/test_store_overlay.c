@@ -415,6 +415,7 @@ static struct {
     size_t bytes;
 } held_up;
 
+/* NOLINTBEGIN(bugprone-signal-handler,cert-msc54-cpp): the fault comes at a known place */
 static void commit_meanwhile(int number)
 {
     (void)signal(number, SIG_DFL);
@@ -425,6 +426,7 @@ static void commit_meanwhile(int number)
         abort();
     }
 }
+/* NOLINTEND(bugprone-signal-handler,cert-msc54-cpp) */
 
 static void *find_map(const struct side *s)
 {

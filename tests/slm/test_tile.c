@@ -246,8 +246,8 @@ static void test_norm_has_the_residual_and_each_tokens_own_mean(void **state)
             double square = 0;
             for (size_t f = 0; f < INPUTS; f++) {
                 x[f] = at(k, given[0], INPUTS, t, f) + at(k, given[1], INPUTS, t, f);
-                mean += x[f] / INPUTS;
-                square += x[f] * x[f] / INPUTS;
+                mean += x[f] / (double)INPUTS;
+                square += x[f] * x[f] / (double)INPUTS;
             }
             for (size_t f = 0; f < INPUTS; f++) {
                 const double exact = (x[f] - mean) / sqrt(square - mean * mean + 0.5);
