@@ -392,6 +392,10 @@ void calendar_answer(const struct limit_rule *rule, void *state, uint64_t ends_s
     c->owed -= paid;
     c->held = limit__least(c->held + grant->amount - paid, rule->quota);
     c->left = grant->left;
+    if (c->need_of_all <= c->held) { /* Requests that came meanwhile need no second portion. */
+        c->need = 0;
+        c->need_of_all = 0;
+    }
     const bool is_short = grant->amount < c->asked_need;
     c->none_from = c->some && grant->amount == 0 ? 1 : c->asked_need;
     c->none_for_ns = is_short ? limit__least(2 * c->none_for_ns + NONE_FIRST_NS, NONE_NS) : 0;

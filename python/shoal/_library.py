@@ -255,6 +255,7 @@ lib = _load(_named)
 _file = Path(_named).resolve()
 #: The programs that were built with the library.
 PROGRAMS = _file.parents[1] / "bin"
+MFD_CLOEXEC = 1
 
 
 class _Threads:
@@ -284,7 +285,11 @@ def prepare_threads() -> None:
 
 def _load_copy() -> None:
     _Threads.copies += 1
-    with open(os.memfd_create("libshoal"), "wb") as copy, _file.open("rb") as original:
+    # A Python that was built for old systems, as conda's is, lacks os.memfd_create.
+    memory = ctypes.CDLL(None, use_errno=True).memfd_create(b"libshoal", MFD_CLOEXEC)
+    if memory < 0:
+        raise OSError(ctypes.get_errno(), "memfd_create")
+    with open(memory, "wb") as copy, _file.open("rb") as original:
         shutil.copyfileobj(original, copy)
         copy.flush()
         # The loader takes a name that it has seen for the same library, so each copy gets another.

@@ -181,6 +181,25 @@ static void test_nothing_of_a_quota_is_lost_when_processes_end(void **state)
     end(&w);
 }
 
+static void test_a_request_that_wakes_before_its_answer_costs_nothing_more(void **state)
+{
+    (void)state;
+    static struct world w;
+    struct ledger_place place;
+    struct ledger_ask asked;
+    begin(&w, 0);
+    struct limiter *l = w.processes[0].limiter;
+    assert_true(ask(l, "ada", 1, 0, w.now_ns).is_pending);
+    assert_int_equal(limiter_ledger_asks(l, w.now_ns, wall_s(&w, 0), false, &place, &asked, 1), 1);
+    assert_true(ask(l, "ada", 1, 0, w.now_ns).is_pending);
+    const struct ledger_grant grant = lend(&w.ledger, &asked);
+    limiter_ledger_answer(l, &place, &grant, DAY_S * NS_PER_S, w.now_ns);
+    request(&w, 0, 1, 1);
+    answer(&w, 0, true);
+    assert_int_equal(w.ledger.taken[0], 1);
+    end(&w);
+}
+
 /* Whoever has borrowed something and is not asked any more gives it back to the others. */
 static void test_what_nobody_uses_goes_back(void **state)
 {
@@ -265,6 +284,8 @@ int main(void)
         cmocka_unit_test_teardown(test_days_and_months_end_as_the_library_says, teardown),
         cmocka_unit_test_teardown(test_no_day_has_more_than_its_quota, teardown),
         cmocka_unit_test_teardown(test_nothing_of_a_quota_is_lost_when_processes_end, teardown),
+        cmocka_unit_test_teardown(test_a_request_that_wakes_before_its_answer_costs_nothing_more,
+                                  teardown),
         cmocka_unit_test_teardown(test_what_nobody_uses_goes_back, teardown),
         cmocka_unit_test_teardown(test_a_quota_that_is_used_up_tells_when_it_ends, teardown),
         cmocka_unit_test_teardown(test_what_is_only_reserved_is_worth_waiting_for, teardown),

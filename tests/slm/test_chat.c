@@ -408,7 +408,8 @@ static void test_templates_that_do_not_work_are_refused_with_the_reason(void **s
         { "{% for m in messages %}", "does not work" },
         { "{{ raise_exception('Never') }}", "Never" },
         { "{{ 1 }}", "leaves out" },
-        { "{% macro f() %}{{ f() }}{% endmacro %}{{ f() }}", "too much" },
+        { "{% macro f() %}{{ f() }}{% endmacro %}{{ f() }}", "nested" },
+        { "{% macro f(s) %}{{ f(s + s) }}{% endmacro %}{{ f('x') }}", "too much" },
     };
     for (size_t i = 0; i < sizeof(cases) / sizeof(*cases); i++) {
         struct errbuf why = { 0 };

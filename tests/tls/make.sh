@@ -14,6 +14,7 @@ HERE=DNS:localhost,IP:127.0.0.1,IP:::1
 # ca <name>: <work>/<name>.pem and .key
 ca() {
     openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 36500 \
+        -addext keyUsage=critical,keyCertSign \
         -subj "/CN=Shoal tests, $1" -keyout "$work/$1.key" -out "$work/$1.pem"
 }
 
