@@ -12,16 +12,15 @@ cd "$(dirname "${BASH_SOURCE[0]}")/.." || exit 1
 COMMIT=$(git rev-parse -q --verify "${1:-0814e0af}^{commit}") ||
     die "this clone lacks commit ${1:-0814e0af}; a shallow one needs \`git fetch --unshallow\`"
 export SHOAL_MARCH=native # Commits up to 0.3.0 would compile more for any other CPU.
-# Later ones are built as `make` builds them, so the compiler cache often has their objects.
-PRESET=release WERROR=${SHOAL_WERROR:-OFF}
-! git merge-base --is-ancestor "$COMMIT" 49a14de0 || PRESET=debug WERROR=OFF
+PRESET=release
+! git merge-base --is-ancestor "$COMMIT" 49a14de0 || PRESET=debug
 KEY=$(key_of "$COMMIT" "$(host_instructions)" "$(compiler_version)")
 FINAL=$SHOAL_CACHE/earlier-$KEY
 TREE=$PWD/build/earlier
 
 compile() {
     cmake -S "$TREE" --preset "$PRESET" -DSHOAL_MARCH="$SHOAL_MARCH" -DSHOAL_PARQUET=OFF \
-        -DSHOAL_TESTS=OFF -DSHOAL_WERROR="$WERROR" -DSHOAL_OUTPUT_DIR="$TREE/build/$PRESET" &&
+        -DSHOAL_TESTS=OFF -DSHOAL_WERROR=OFF -DSHOAL_OUTPUT_DIR="$TREE/build/$PRESET" &&
         cmake --build "$TREE/build/$PRESET" -j "${JOBS:-$(nproc)}" --target shoald shoal-extract
 }
 
