@@ -85,6 +85,7 @@ def fingerprint(path: Path, judged: set[Path], entries: list[dict]) -> str | Non
     for entry in entries:
         words = shlex.split(entry["command"])
         del words[words.index("-o"):words.index("-o") + 2]
+        words.remove("-c")
         # With macros, which are checked, too; without comments and numbers of lines.
         text = run([*words, *INCLUDES, "-E", "-P", "-dD"], Path(entry["directory"]))
         if text.returncode != 0:
