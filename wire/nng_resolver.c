@@ -30,4 +30,4 @@ int __wrap_getaddrinfo(const char *host, const char *port, const struct addrinfo
     *out = NULL;
     return unnamed != 0 ? unnamed : resolver_lookup(numeric, port, out);
 }
-/* NOLINTEND(*-reserved-identifier,cert-dcl*,*-identifier-naming) */
+/* NOLINTEND(*-reserved-identifier,cert-dcl*,*-identifier-naming,*-redundant-parentheses) */
