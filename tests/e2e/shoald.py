@@ -146,8 +146,11 @@ class Shoald:
         self.data.mkdir(parents=True, exist_ok=True)
         self.log = open(self.data.with_suffix(".log"), "ab")  # noqa: SIM115 -- closed by kill, stop
         self.started = time.monotonic()
+        env = self.env
+        if os.environ.get("SHOAL_EARLIER_SHOALD") not in (None, str(self.command[0])):
+            env = {"SHOALD_WRITER": "off", **env}
         self.process = subprocess.Popen(self.command, stdout=subprocess.PIPE, stderr=self.log,
-                                        text=True, env=self.env, stdin=self.stdin)
+                                        text=True, env=env, stdin=self.stdin)
         if wait:
             self.wait_ready()
         return self

@@ -217,6 +217,10 @@ def assert_equal_replicas(cluster: Cluster) -> None:
     assert expected[0]["points"]
     for node in cluster.nodes:
         def is_equal(node: Shoald = node) -> bool:
+            # A replica refuses reads after a long time alone, until it has heard of a leader.
+            for query in "?consistency=majority", "":
+                wait(lambda q=query: all_points(node, cluster.collections, q) == expected,
+                     cluster.nodes)
             with contextlib.ExitStack() as others:
                 for other in cluster.nodes:
                     if other is not node:
