@@ -10,9 +10,11 @@ compile() {
     cc -std=c23 -O2 -D_GNU_SOURCE -I. -Wno-psabi -ffunction-sections -fsanitize=alignment \
         -fno-sanitize-recover=all "$@"
 }
+# tile.c is told that the CPU has every feature.
 # SIMDe writes a fused multiply-add as a product and a sum, which the compiler must fuse again.
 for name in tile tile_avx_vnni tile_avx512 tile_avx512_vnni; do
-    compile -mfma -ffp-contract=fast -Itests/vnni -c "slm/kernel/$name.c" -o "build/vnni/$name.o"
+    compile -mfma -ffp-contract=fast -Itests/vnni '-D__builtin_cpu_supports(feature)=1' \
+        -c "slm/kernel/$name.c" -o "build/vnni/$name.o"
 done
 llama=$(deps/llama.sh core path)
 compile -Wl,--gc-sections -I"$llama/include" tests/slm/test_tile.c tests/support/seed.c \

@@ -37,6 +37,12 @@
 #undef _mm512_madd_epi16
 #define _mm512_madd_epi16 simde_mm512_madd_epi16
 
+/* GCC 16 tells SIMDe's vectors from those of the kernels in a conditional expression. */
+#undef _mm256_set1_ps
+#undef _mm512_set1_ps
+#define _mm256_set1_ps(x) ((vec)simde_mm256_set1_ps(x))
+#define _mm512_set1_ps(x) ((vec)simde_mm512_set1_ps(x))
+
 /* SIMDe 0.7 lacks the following three. */
 #define _cvtsh_ss element_of_half
 #define _mm256_dpbusd_avx_epi32 simde_mm256_dpbusd_epi32
