@@ -4,10 +4,10 @@ It is a process of its own, so that it does not wait for the interpreter of who 
 from __future__ import annotations
 
 import asyncio
-from typing import Self
 import multiprocessing
 import socket
 import time
+from typing import Self
 
 PIECE_BYTES = 1 << 18
 

@@ -167,7 +167,8 @@ def unique_name(name: str, *files: Path) -> str:
 def build_compat(folder: Path) -> Path:
     sources = [ROOT / "python/glibc_compat.c", ROOT / "base/old_glibc.c"]
     made = folder / unique_name("libshoalcompat.so", *sources)
-    output_of(*CC, "-std=c23", "-D_GNU_SOURCE", "-DSHOAL_FOR_WHEEL", f"-I{ROOT}", "-O2", "-fPIC",
+    # The cross compiler for ARM knows C23 only by this name.
+    output_of(*CC, "-std=c2x", "-D_GNU_SOURCE", "-DSHOAL_FOR_WHEEL", f"-I{ROOT}", "-O2", "-fPIC",
               "-shared", "-s", "-o", made, *sources, f"-Wl,-soname,{made.name}",
               "-Wl,--no-as-needed", *(LIBRARIES / n for n in OLD_PARTS))
     return made

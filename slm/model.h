@@ -77,7 +77,7 @@ SHOAL_MUST_CHECK enum shoal_err model__context_init(const struct model *m,
                                                     struct model_context *out, struct errbuf *why);
 /* A zeroed context is fine. */
 void model__context_release(struct model_context *c);
-/* Has libllama compute the batch, and returns what llama_process does: 0, or -1 for a bad batch. */
+/* Has libllama compute the batch. Returns llama_process's code, which is 0 after success. */
 int32_t model__decode(const struct model_context *c);
 
 /* Appends a token at a position of a sequence. `has_output` asks for its logits or its vector. */

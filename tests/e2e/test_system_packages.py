@@ -28,7 +28,6 @@ UBUNTU = {
     "id": "echo 0",
     "dpkg-query": "",
     "apt-get": 'echo "$@" >>"$HOME/apt.log"',
-    "apt-cache": "",
 }
 
 
