@@ -321,7 +321,7 @@ def main() -> None:
     }
     parsers = {name: commands.add_parser(name) for name in steps}
     for each in parsers.values():
-        each.add_argument("--set", choices=("tuning", "blind"), required=True)
+        each.add_argument("--set", choices=("tuning", "blind", "unseen"), required=True)
         each.add_argument("--folders", nargs="+", metavar="NAME", help="only these folders")
     for each in (parsers["facts"], parsers["ask"]):
         each.add_argument("run")
