@@ -256,6 +256,7 @@ static const char *const lists[LEXICON_LISTS][LEXICON_LANGUAGES] = {
         "que,encima,supera*,superior*,debajo,inferior*",
     },
     [LIST_WHO] = { "who,whom", "wer,wen,wem", "qui", "quien,quienes" },
+    [LIST_COLUMN] = { "column", "spalte", "colonne", "columna" },
     [LIST_DAYS] = { "day,days,dates", "tag,tage,tagen", "jour,jours,dates", "dia,dias,fechas" },
     [LIST_EDITIONS] = {
         "version,edition,revision,issue",

@@ -114,7 +114,8 @@ enum lexicon_list {
     LIST_AGAINST,    /* words before what a number is compared with */
     LIST_WHO,
     LIST_DISTINCT,
-    LIST_DAYS, /* further words for what a column of dates holds */
+    LIST_COLUMN, /* beside the name of one */
+    LIST_DAYS,   /* further words for what a column of dates holds */
     LIST_EDITIONS,
     LIST_MEETINGS,     /* words for a meeting and for its record */
     LIST_STORED,       /* what is said of files that are in the collection */

@@ -392,6 +392,19 @@ static term_set match_joining(const struct question_terms *q, term_set joining, 
     return matches;
 }
 
+/* "The Amount column" names what "Amount" does, unless the table has that word too. */
+static void widen_names(const struct question_terms *q, struct link_candidates *found)
+{
+    term_set words = 0;
+    for (size_t i = 0; i < q->len; i++) {
+        const size_t place = lexicon_place(q->language, LIST_COLUMN, token_slice(&q->tokens[i]));
+        words |= place > 0 ? term_bit(i) & ~(found->in_names | found->in_values) : 0;
+    }
+    for (struct link_candidate *c = found->list; c < found->list + found->len; c++) {
+        c->terms |= c->value == 0 ? words & (c->terms << 1 | c->terms >> 1) : 0;
+    }
+}
+
 void linking_find(const struct table *t, const struct question_terms *q,
                   struct link_candidates *out)
 {
@@ -418,6 +431,7 @@ void linking_find(const struct table *t, const struct question_terms *q,
             }
         }
     }
+    widen_names(q, out);
 }
 
 /* --- choosing ------------------------------------------------------------------------------- */

@@ -112,6 +112,21 @@ static void test_a_number_counts_as_a_whole(void **state)
     check_verdict(rows, "Which shop opened in the 1990s?", false);
 }
 
+static void test_a_column_may_be_called_a_column(void **state)
+{
+    (void)state;
+    static const char sum[] = "Sum of Amount: 120 + 45 + 30 + 260 + 65 = 520";
+    static const struct table_case cases[] = {
+        { "What is the sum of the Amount column?", sum },
+        { "What is the sum of the column Amount?", sum },
+    };
+    static const struct table_case in_german[] = {
+        { "Was ist die Summe der Spalte Betrag?", "Summe von Betrag: 5 + 9 = 14" },
+    };
+    CHECK(orders, cases);
+    CHECK("Kunde: Adler | Betrag: 5\nKunde: Linde | Betrag: 9", in_german);
+}
+
 static enum shoal_err find_nothing_alike(void *arg, const struct slice *texts, size_t len,
                                          float *cosines)
 {
@@ -184,6 +199,7 @@ int main(void)
         cmocka_unit_test(test_a_cell_may_list_several_values),
         cmocka_unit_test(test_the_top_may_be_the_first_place),
         cmocka_unit_test(test_a_number_counts_as_a_whole),
+        cmocka_unit_test(test_a_column_may_be_called_a_column),
         cmocka_unit_test(test_a_follow_up_keeps_the_conditions),
     };
     return cmocka_run_group_tests_name("table_conditions", tests, NULL, NULL);
