@@ -17,7 +17,6 @@ struct label_words {
     float weights[LABEL_WORDS_MAX];
     size_t len;
     term_set typos, negated;
-    bool lacks_negation;
     bool lacks_percent; /* The name is "% of revenue", and the question asks for no percentage. */
     term_set acronym; /* the term that matches one in brackets, which stands for the whole label */
 };
@@ -193,7 +192,7 @@ static void read_label(const struct linker *l, struct slice text, size_t column,
     struct date date = { .end = 0 };
     struct word_token word;
     out->len = out->typos = out->negated = out->acronym = 0;
-    out->lacks_percent = out->lacks_negation = false;
+    out->lacks_percent = false;
     if ((is_name ? c->date != 0 : c->has_dates) && text.len > (is_name ? 0 : 4)) {
         (void)date_find(text, &date);
     }
@@ -216,8 +215,6 @@ static void read_label(const struct linker *l, struct slice text, size_t column,
                                      ? matches
                                      : matches & ~(l->table->is_report ? l->years : 0);
         out->weights[out->len++] = is_aside ? calibration_tables.linking.aside_weight : 1;
-        out->lacks_negation |= !is_name && !is_aside && matches == 0 &&
-                               lexicon_has(l->question->language, ROLE_NOT, &word);
         out->lacks_percent |= is_measure && !word.is_aside && it.at < text.len &&
                               terms_with(l->question, ROLE_PERCENT) == 0 &&
                               lexicon_has(l->question->language, ROLE_PERCENT, &word);
@@ -254,7 +251,7 @@ static size_t nearest(term_set set, size_t to)
 static struct link_candidate align(const struct linker *l, const struct label_words *label,
                                    size_t anchor)
 {
-    struct link_candidate c = { .lacks_negation = label->lacks_negation };
+    struct link_candidate c = { .terms = 0 };
     float whole = 0;
     size_t at = anchor;
     for (size_t i = 0; i < label->len; i++) {

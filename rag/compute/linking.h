@@ -19,12 +19,11 @@ struct link_candidate {
     uint32_t column;
     uint32_t value; /* 0: the name of the column */
     term_set terms;
-    term_set negated;    /* terms that match without their prefix, as "unpaid" matches "paid" */
-    term_set typos;      /* terms that match only with a typing error */
-    float missing;       /* the share of its words that the question lacks */
-    float disorder;      /* words that stand in between, or have a typing error */
-    bool lacks_negation; /* It is "Did not qualify", and the question has only "qualify". */
-    bool is_free_text;   /* It is a value of a record that reads like a sentence, and is no name. */
+    term_set negated;  /* terms that match without their prefix, as "unpaid" matches "paid" */
+    term_set typos;    /* terms that match only with a typing error */
+    float missing;     /* the share of its words that the question lacks */
+    float disorder;    /* words that stand in between, or have a typing error */
+    bool is_free_text; /* It is a value of a record that reads like a sentence, and is no name. */
 };
 
 /* A few words of a note may well be in the question by chance. */

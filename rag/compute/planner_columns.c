@@ -296,6 +296,9 @@ static bool add_best(struct query_planner *p, const struct table_link *link,
     }
     if (link != NULL) {
         planner__doubt(p, DOUBT_MISSING_WORDS, calibration_tables.doubt.name_share * least);
+    } else if (period == NULL && !p->table->is_report) {
+        /* Among records, a year in its name does not make a column the one that is meant. */
+        planner__doubt(p, DOUBT_GUESSED_COLUMN, 1);
     } else if (fitting != 1 && least > 0) {
         planner__doubt(p, DOUBT_GUESSED_COLUMN, SLIGHT_DOUBT);
     }

@@ -10,6 +10,7 @@
 struct verifier {
     const struct table *table;
     const struct question_terms *question;
+    const struct table_links *links;
     const struct table_link *subject; /* may be NULL */
     const struct planned_query *plan;
     struct table_answer *answer;
@@ -131,11 +132,11 @@ static void check_words(const struct verifier *v)
     const bool is_one_number = query->aggregate != AGGREGATE_NONE && query->group_by == TABLE_NONE;
     const bool asks_degree = slice_is(token_slice(&q->tokens[0]), "how");
     guess_if(v, (v->answer->left_out | v->answer->left_over) != 0, UNUSED_WORD);
+    guess_if(v, v->plan->has_row_noun, "the table does not say what its rows are");
     guess_if(v,
              query->aggregate == AGGREGATE_NONE && !is_ranked && v->plan->labels == 0 &&
-                 query->first.conditions_len == 0 && !v->plan->has_row_noun,
+                 query->first.conditions_len == 0,
              "the question names nothing in the table");
-    guess_if(v, counts && v->plan->has_row_noun, "the table does not say what its rows are");
     guess_if(v, (asks_degree || says(v, ROLE_HOW_MANY) || says(v, ROLE_NUMBER_OF)) && !has_numbers,
              OTHER_OPERATION);
     guess_if(v, says(v, ROLE_HOW_MANY) && is_ranked, OTHER_OPERATION);
@@ -180,6 +181,26 @@ static bool has_further_value(const struct verifier *v, const struct table_link 
     return alike > named;
 }
 
+/* "Did not qualify" is not "qualify", and "Last win" is not "win". In a name, "No." is a number and
+ * "%" a unit. The labels of reports are too long to be given with each such word. */
+static bool lacks_condition(const struct verifier *v, const struct link_candidate *c)
+{
+    const struct typed_column *column = &v->table->columns[c->column];
+    const struct slice label = c->value == 0 ? column->name : column->values[c->value].text;
+    struct word_token word;
+    bool lacks = false;
+    for (struct tokenizer it = { .text = label }; token_next(&it, &word);) {
+        enum word_role role;
+        (void)lexicon_match(v->question->language, &word, 1, &role);
+        const bool is_condition = role == ROLE_NOT
+                                      ? c->value != 0
+                                      : !v->table->is_report && role_spans_rows(role) &&
+                                            role != ROLE_SUM && role != ROLE_PERCENT;
+        lacks |= is_condition && !word.is_aside && !token_is_in(&word, v->question->text);
+    }
+    return lacks;
+}
+
 /* "Rex" may also mean "Rex and Lee", and "price" each of "Old price" and "New price". */
 static void check_link(struct verifier *v, const struct table_link *l)
 {
@@ -189,12 +210,14 @@ static void check_link(struct verifier *v, const struct table_link *l)
         v->answer->meant[terms_first(rest)] = v->table->columns[l->column].values[best->value].text;
     }
     guess_if(v,
-             v->answer->mended != 0 || link_is_fragment(best) || best->lacks_negation ||
+             v->answer->mended != 0 || link_is_fragment(best) ||
+                 (!l->names_columns && lacks_condition(v, best)) ||
                  (!l->names_columns && l->column != TABLE_GROUP && 2 * best->missing > 1),
              "a value is named only in part");
     if (v->table->is_report) {
         return;
     }
+    guess_if(v, l->names_columns && lacks_condition(v, best), "a column is named only in part");
     guess_if(v,
              l->is_ambiguous || (l->names_columns && l->members_len > 1 &&
                                  (best->missing > 0 || best[1].missing == 0)),
@@ -250,6 +273,15 @@ static bool has_lists(const struct typed_column *c)
     return has;
 }
 
+/* Counts the different values of the column instead, or with TABLE_NONE the rows. */
+static void try_count(struct verifier *v, size_t column)
+{
+    struct table_query rival = v->answer->query;
+    rival.group_by = column;
+    rival.counts_groups = column != TABLE_NONE;
+    try_rival(v, &rival, "the question may ask for rows or for different values");
+}
+
 /* "How many customers" may count rows, filled cells or different values. It surely means the last
  * only if the rows are something else, such as numbered orders. */
 static void check_count(struct verifier *v)
@@ -260,7 +292,6 @@ static void check_count(struct verifier *v)
                                   t->columns[t->key].role == COLUMN_IDENTIFIER &&
                                   t->columns[t->key].name.len > strlen("No.") &&
                                   q->first.conditions_len == 0 && !says(v, ROLE_SUM);
-    struct table_query rival = *q;
     guess_if(v,
              v->plan->names_row && !t->is_report &&
                  (v->subject == NULL || v->subject->column != t->key),
@@ -268,13 +299,17 @@ static void check_count(struct verifier *v)
     guess_if(v, counts_note(v), "a row may be a note, and no record");
     guess_if(v, q->counts_groups && has_lists(&t->columns[q->group_by]),
              "a cell may list several values");
-    if (q->counts_groups ? !says_one_of(v, LIST_DISTINCT) && !are_other_things &&
-                               t->columns[q->group_by].kind != COLUMN_DATE
-                         : q->group_by == TABLE_NONE && v->subject != NULL &&
-                               !table_selection_has(&q->first, v->subject->column)) {
-        rival.group_by = q->counts_groups ? TABLE_NONE : v->subject->column;
-        rival.counts_groups = !q->counts_groups;
-        try_rival(v, &rival, "the question may ask for rows or for different values");
+    if (q->counts_groups && !says_one_of(v, LIST_DISTINCT) && !are_other_things &&
+        t->columns[q->group_by].kind != COLUMN_DATE) {
+        try_count(v, TABLE_NONE);
+    }
+    /* Any text column that is named and not read may be what is counted, wherever it stands. */
+    for (const struct table_link *l = v->links->list; l < v->links->list + v->links->len; l++) {
+        const bool is_text = l->names_columns && t->columns[l->column].kind == COLUMN_TEXT;
+        if (q->group_by == TABLE_NONE && !table_selection_has(&q->first, l->column) &&
+            (l == v->subject || (is_text && q->arithmetic == ARITHMETIC_NONE))) {
+            try_count(v, l->column);
+        }
     }
 }
 
@@ -343,8 +378,7 @@ static void check_ranking(struct verifier *v)
                      may_be_places(v->table, &v->table->columns[best->column]),
                  "the top may be the first place");
     }
-    if (q->aggregate == AGGREGATE_SUM && !v->plan->asks_total &&
-        !says_one_of(v, LIST_BY_QUANTITY)) {
+    if (q->aggregate == AGGREGATE_SUM && !v->plan->asks_total) {
         rival.aggregate = AGGREGATE_AVERAGE;
         try_rival(v, &rival, "the question may ask for sums or for averages");
     }
@@ -353,7 +387,7 @@ static void check_ranking(struct verifier *v)
 enum shoal_err verification_check(const struct planner_input *in, const struct planned_query *plan,
                                   struct table_answer *a)
 {
-    struct verifier v = { in->table, in->question, NULL, plan, a, SHOAL_OK };
+    struct verifier v = { in->table, in->question, in->links, NULL, plan, a, SHOAL_OK };
     v.subject = plan->subject == SIZE_MAX ? NULL : &in->links->list[plan->subject];
     const struct table_query *q = &a->query;
     check_units(&v);

@@ -125,6 +125,62 @@ static void test_a_column_may_be_called_a_column(void **state)
     };
     CHECK(orders, cases);
     CHECK("Kunde: Adler | Betrag: 5\nKunde: Linde | Betrag: 9", in_german);
+    check_verdict(orders, "Which column has the highest amount?", false);
+}
+
+static void test_a_noun_for_the_rows_may_pick_some(void **state)
+{
+    (void)state;
+    static const char rows[] = "Employee: Ann | Team: Sales | Age: 61\n"
+                               "Employee: Bo | Team: Sales | Age: 25\n"
+                               "Employee: Cy | Team: Legal | Age: 40";
+    check_verdict(rows, "Which employees are in Sales?", true);
+    check_verdict(rows, "Which veterans are in Sales?", false);
+    check_verdict(rows, "Which employee has the highest age?", true);
+    check_verdict(rows, "Which trainee has the highest age?", false);
+}
+
+static void test_any_named_column_may_be_what_is_counted(void **state)
+{
+    (void)state;
+    static const char rows[] = "Film: Rain | Language: Tamil | Prize: Gold\n"
+                               "Film: Sun | Language: Hindi\n"
+                               "Film: Fog | Language: Tamil | Prize: Tin";
+    check_verdict(rows, "How many total films are there?", true);
+    check_verdict(rows, "How many total languages are there?", false);
+    check_verdict(rows, "How many films have a prize?", false);
+}
+
+static void test_the_most_may_be_a_sum_or_an_average(void **state)
+{
+    (void)state;
+    static const char rows[] = "Team: Red | Laps: 50\nTeam: Red | Laps: 40\nTeam: Blue | Laps: 70\n"
+                               "Team: Green | Laps: 9";
+    check_verdict(rows, "Which team has the most laps?", false);
+    check_verdict(rows, "Which team has the most laps in total?", true);
+    check_verdict(rows, "Which team has the fewest laps?", true);
+}
+
+static void test_a_label_may_have_a_condition_that_the_question_lacks(void **state)
+{
+    (void)state;
+    static const char rows[] = "Train: Swift | Max speed: 160 | Delay %: 4 | Fare: under review\n"
+                               "Train: Owl | Max speed: 90 | Delay %: 7 | Fare: fixed";
+    check_verdict(rows, "What is the max speed of Owl?", true);
+    check_verdict(rows, "What is the speed of Owl?", false);
+    check_verdict(rows, "What is the delay of Owl?", true);
+    check_verdict(rows, "Which train is under review?", true);
+    check_verdict(rows, "Which train has a review?", false);
+}
+
+static void test_a_year_in_its_name_does_not_choose_a_column(void **state)
+{
+    (void)state;
+    static const char rows[] = "Club: Elm | Town: Oslo | Points in 2024: 31 | Seats: 900\n"
+                               "Club: Fir | Town: Oslo | Points in 2024: 12 | Seats: 400\n"
+                               "Club: Oak | Town: Bern | Points in 2024: 20 | Seats: 750";
+    check_verdict(rows, "What are the total points in Oslo?", true);
+    check_verdict(rows, "What is the total amount in Oslo?", false);
 }
 
 static enum shoal_err find_nothing_alike(void *arg, const struct slice *texts, size_t len,
@@ -200,6 +256,11 @@ int main(void)
         cmocka_unit_test(test_the_top_may_be_the_first_place),
         cmocka_unit_test(test_a_number_counts_as_a_whole),
         cmocka_unit_test(test_a_column_may_be_called_a_column),
+        cmocka_unit_test(test_a_noun_for_the_rows_may_pick_some),
+        cmocka_unit_test(test_any_named_column_may_be_what_is_counted),
+        cmocka_unit_test(test_the_most_may_be_a_sum_or_an_average),
+        cmocka_unit_test(test_a_label_may_have_a_condition_that_the_question_lacks),
+        cmocka_unit_test(test_a_year_in_its_name_does_not_choose_a_column),
         cmocka_unit_test(test_a_follow_up_keeps_the_conditions),
     };
     return cmocka_run_group_tests_name("table_conditions", tests, NULL, NULL);
