@@ -100,8 +100,8 @@ static struct slice find_unmet_figure(struct slice question, unsigned forms,
     return SLICE_LIT("");
 }
 
-/* Returns what is counted, and the words that a preposition leads to. "To" mostly leads to a verb.
- */
+/* Returns what is counted, what ranks, and the words that a preposition leads to. "To" mostly leads
+ * to a verb. */
 static term_set find_circumstances(const struct question_terms *q)
 {
     term_set found = 0;
@@ -112,7 +112,8 @@ static term_set find_circumstances(const struct question_terms *q)
         const bool is_unit = is_period ? i > 0 && (q->roles[i - 1] == ROLE_EACH ||
                                                    q->roles[i - 1] == ROLE_HOW_MANY)
                                        : is_led_to && role == ROLE_MONEY;
-        found |= is_unit || (is_led_to && role == ROLE_CONTENT) ? term_bit(i) : 0;
+        const bool is_named = is_led_to && role == ROLE_CONTENT;
+        found |= is_unit || is_named || role_ranks(role) ? term_bit(i) : 0;
         is_led_to = (is_led_to && role == ROLE_STOP) || role == ROLE_HOW_MANY ||
                     (role != ROLE_TO && ellipsis_is_preposition(token_slice(&q->tokens[i])));
     }
