@@ -15,4 +15,12 @@
                             .token_bytes = UINT64_C(80) * 1024, \
                             .context_tokens = 131072 })
 
+/* It checks written sentences in other languages than English, and is fetched at its first use. */
+#define MULTILINGUAL_CHECKER "mdeberta-v3-base-xnli-multilingual-nli-2mil7"
+#define MULTILINGUAL_CHECKER_SOURCE                             \
+    "MoritzLaurer/mDeBERTa-v3-base-xnli-multilingual-nli-2mil7" \
+    "@b5113eb38ab63efdd7f280f8c144ea8b13f978ce"
+#define MULTILINGUAL_CHECKER_SHA256 \
+    "7c8e29f1115986d032e92b0fbaa0bdef1062a46f658b08705f237c05014a8541"
+
 #endif

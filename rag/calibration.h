@@ -181,6 +181,9 @@ struct calibration {
      * needs a provider with a trusted model for the others. */
     struct {
         float entailed_min; /* It is supported if a passage entails it so likely. */
+        /* A whole passage and the multilingual model need this instead. It lies between what right
+         * and wrong replies of the default model got on bench/answers/tuning. */
+        float lenient_min;
         struct {
             float contradicted_min; /* A near copy is not supported if contradicted so likely. */
         } strict;

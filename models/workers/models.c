@@ -102,6 +102,19 @@ enum shoal_err models_load(const char *dir, const char *generator, struct models
     return SHOAL_OK;
 }
 
+/* It stands behind the English one, and so is never the default. */
+static void add_checker(struct models *m)
+{
+    if (store_find(m, MODEL_ENTAILMENT, SLICE_LIT("")) != NULL &&
+        store_find_name(m, MULTILINGUAL_CHECKER) == NULL && m->len < MODELS_MAX) {
+        m->files[m->len++] = (struct listed_model){ .name = MULTILINGUAL_CHECKER,
+                                                    .kind = MODEL_ENTAILMENT,
+                                                    .source = MULTILINGUAL_CHECKER_SOURCE,
+                                                    .weights_sha256 = MULTILINGUAL_CHECKER_SHA256,
+                                                    .is_on_demand = true };
+    }
+}
+
 enum shoal_err models_add_writer(struct models *m, struct errbuf *why)
 {
     char name[MODEL_NAME_MAX + 1];
@@ -112,6 +125,7 @@ enum shoal_err models_add_writer(struct models *m, struct errbuf *why)
     const bool is_listed = store_find(m, MODEL_GENERATOR, slice_from_str(name)) != NULL;
     TRY(put_generator(is_listed ? name : DEFAULT_WRITER_SOURCE, m, why));
     m->files[0].is_on_demand = true;
+    add_checker(m);
     return SHOAL_OK;
 }
 

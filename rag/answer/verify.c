@@ -1,9 +1,12 @@
 #include "rag/answer/verify.h"
 
 #include "base/scan.h"
+#include "base/scope.h"
+#include "models/default_writer.h"
 #include "rag/answer/candidate.h"
 #include "rag/answer/prompt.h"
 #include "rag/retrieve/english.h"
+#include "slm/hub/pull.h"
 #include "text/overlap.h"
 #include "text/words.h"
 
@@ -12,30 +15,69 @@
 
 #define TEXT_BYTES_MAX (1u << 20)
 #define REFUSAL_BYTES_MAX 400
-#define REFUSAL_MIN 0.9f
-#define COPY_SHARE_MIN 0.8f /* of a near copy's content words stand in its premise */
+#define PASSAGE_BYTES_MAX 1600 /* The entailment model has no room for a longer one. */
+#define COPY_SHARE_MIN 0.8f    /* of a near copy's content words stand in its premise */
 /* A word outside the best piece counts less, since scattered words can make up any claim. */
 #define SCATTERED_WEIGHT 0.75f
 
-static const struct passage no_passage;
-
-enum shoal_err verify_entails(struct model_router *models, const struct query_context *ctx,
-                              const struct passage *p, struct slice part, struct slice statement,
-                              struct entailment_verdict *out, struct errbuf *why)
+/* Returns the part as a premise, under the heading of its passage. */
+static enum shoal_err make_premise(const struct passage *p, struct slice part, struct arena *arena,
+                                   struct slice *out)
 {
-    struct worker_texts texts = { .list = &statement,
-                                  .len = 1,
-                                  .wait = { ctx->deadline_ns, ctx->flow } };
     const struct slice heading = p->section.len > 0 ? p->section : p->place;
-    struct buf premise;
-    buf_init(&premise, TEXT_BYTES_MAX);
+    struct buf premise = buf_make(TEXT_BYTES_MAX);
     (void)buf_append_slice(&premise, p->shown);
     (void)buf_append_str(&premise, p->shown.len > 0 ? ". " : "");
     (void)buf_append_slice(&premise, heading);
     (void)buf_append_str(&premise, heading.len > 0 ? ": " : "");
     (void)buf_append_slice(&premise, part);
-    const enum shoal_err rc = buf_keep(&premise, ctx->arena, &texts.first);
-    return rc == SHOAL_OK ? model_router_entail(models, &texts, out, why) : rc;
+    return buf_keep(&premise, arena, out);
+}
+
+static enum shoal_err entail(struct model_router *models, const struct query_context *ctx,
+                             bool is_english, struct slice premise, struct slice statement,
+                             struct entailment_verdict *out, struct errbuf *why)
+{
+    const struct worker_texts texts = {
+        .model = slice_from_str(is_english ? "" : MULTILINGUAL_CHECKER),
+        .first = premise,
+        .list = &statement,
+        .len = 1,
+        .wait = { ctx->deadline_ns, ctx->flow },
+    };
+    return model_router_entail(models, &texts, out, why);
+}
+
+enum shoal_err verify_entails(struct model_router *models, const struct query_context *ctx,
+                              const struct passage *p, struct slice part, struct slice statement,
+                              struct entailment_verdict *out, struct errbuf *why)
+{
+    struct slice premise;
+    TRY(make_premise(p, part, ctx->arena, &premise));
+    return entail(models, ctx, true, premise, statement, out, why);
+}
+
+static bool lists_checker(struct model_router *models, struct served_model *out)
+{
+    return model_router_find(models, MODEL_ENTAILMENT, SLICE_LIT(MULTILINGUAL_CHECKER), out,
+                             NULL) == SHOAL_OK;
+}
+
+bool verify_awaits_checker(struct model_router *models, const struct query_context *ctx,
+                           struct errbuf *why)
+{
+    struct served_model model;
+    struct entailment_verdict verdict;
+    return lists_checker(models, &model) && !served_model_has_file(&model) &&
+           strcmp(model.fetch, PULL_GIVEN_UP) != 0 &&
+           entail(models, ctx, false, SLICE_LIT("."), SLICE_LIT("."), &verdict, why) != SHOAL_OK;
+}
+
+/* Tells whether there is a model that knows the language. */
+static bool can_judge(const struct verify_request *r, bool is_english)
+{
+    struct served_model model;
+    return is_english || lists_checker(r->models, &model);
 }
 
 enum shoal_err verify_has_words(struct slice text, struct slice part, struct arena *arena,
@@ -122,6 +164,7 @@ static enum shoal_err take_marks(const struct verify_request *r, struct slice *c
 struct checked_claim {
     struct slice text;
     uint64_t cited;
+    bool is_english; /* So is its premise. */
     struct premise premise;
     enum amount_origin origin; /* the worst of its numbers' */
     struct slice calculation;
@@ -171,36 +214,70 @@ enum shoal_err verify_refusal(const struct verify_request *r, bool *out, struct 
     if (rc != SHOAL_OK || *out || cited != 0 || text.len > REFUSAL_BYTES_MAX) {
         return rc;
     }
-    rc = verify_entails(r->models, r->ctx, &no_passage, text,
-                        SLICE_LIT("The information is not provided."), &verdict, why);
-    *out = rc == SHOAL_OK && verdict.entailment >= REFUSAL_MIN;
+    const bool is_english = english_is(text) || !can_judge(r, false);
+    rc = entail(r->models, r->ctx, is_english, text, SLICE_LIT("The information is not provided."),
+                &verdict, why);
+    *out = rc == SHOAL_OK && verdict.entailment >= VERIFY_REFUSAL_MIN;
     return candidates_can_do_without(rc, why) ? SHOAL_OK : rc;
 }
 
-/* The model judges one sentence best, so that is tried first. A truncated input is neutral. */
-static enum shoal_err judge(const struct verify_request *r, const struct checked_claim *c,
-                            struct entailment_verdict *out, struct errbuf *why)
+/* A truncated input is neutral. A lenient judgment must be surer, and verifies no answer. */
+static enum shoal_err judge_by(const struct verify_request *r, const struct checked_claim *c,
+                               struct slice premise, bool is_lenient,
+                               struct entailment_verdict *out, struct errbuf *why)
+{
+    const enum shoal_err rc = entail(r->models, r->ctx, c->is_english, premise, c->text, out, why);
+    if (rc != SHOAL_OK || out->input.truncated) {
+        *out = (struct entailment_verdict){ .neutral = 1, .input.truncated = true };
+    } else if (is_lenient) {
+        const bool is_sure = out->entailment >= calibration.support.lenient_min;
+        out->entailment = is_sure ? calibration.support.entailed_min : 0;
+    }
+    return rc;
+}
+
+/* The model judges one sentence best, so that is tried first, and then the whole premise. The
+ * multilingual model accepts more than it should. */
+static enum shoal_err judge_by_premise(const struct verify_request *r,
+                                       const struct checked_claim *c,
+                                       struct entailment_verdict *out, struct errbuf *why)
 {
     const struct premise *p = &c->premise;
-    struct slice whole;
-    struct buf text;
+    struct slice premises[2];
     float contradiction = 1;
-    buf_init(&text, (size_t)2 * TEXT_BYTES_MAX);
+    TRY(make_premise(&r->passages[p->passage], p->best, r->ctx->arena, &premises[0]));
+    struct buf text = buf_make((size_t)2 * TEXT_BYTES_MAX);
     (void)buf_append_slice(&text, p->text);
     (void)buf_append_slice(&text, c->calculation);
     (void)buf_append_str(&text, c->calculation.len > 0 ? "." : "");
-    enum shoal_err rc = buf_keep(&text, r->ctx->arena, &whole);
-    for (int i = p->needs_all || c->calculation.len > 0;
-         rc == SHOAL_OK && i < 2 && out->entailment < calibration.support.entailed_min; i++) {
-        rc = verify_entails(r->models, r->ctx, i == 0 ? &r->passages[p->passage] : &no_passage,
-                            i == 0 ? p->best : whole, c->text, out, why);
-        if (rc != SHOAL_OK || out->input.truncated) {
-            *out = (struct entailment_verdict){ .neutral = 1, .input.truncated = true };
-        }
+    TRY(buf_keep(&text, r->ctx->arena, &premises[1]));
+    for (size_t i = p->needs_all || c->calculation.len > 0;
+         i < 2 && out->entailment < calibration.support.entailed_min; i++) {
+        TRY(judge_by(r, c, premises[i], !c->is_english, out, why));
         contradiction = fminf(contradiction, out->contradiction);
     }
     out->contradiction = contradiction;
-    return rc;
+    return SHOAL_OK;
+}
+
+/* A claim in other words may rest on sentences that the premise lacks. So the English model reads
+ * its whole passage if it has been undecided. Among many numbers it would find any. */
+static enum shoal_err judge(const struct verify_request *r, const struct checked_claim *c,
+                            struct entailment_verdict *out, struct errbuf *why)
+{
+    const struct passage *p = &r->passages[c->premise.passage];
+    struct entailment_verdict whole;
+    struct slice premise;
+    TRY(judge_by_premise(r, c, out, why));
+    if (out->entailment >= calibration.support.entailed_min || !c->is_english ||
+        out->contradiction >= calibration.support.strict.contradicted_min ||
+        c->premise.said.len > 0 || p->text.len > PASSAGE_BYTES_MAX) {
+        return SHOAL_OK;
+    }
+    TRY(make_premise(p, p->text, r->ctx->arena, &premise));
+    TRY(judge_by(r, c, premise, true, &whole, why));
+    out->entailment = fmaxf(out->entailment, whole.entailment);
+    return SHOAL_OK;
 }
 
 /* Tells whether the check has supplied what the claim lacks: the rows of its numbers, their
@@ -253,7 +330,7 @@ static enum shoal_err weigh(const struct verify_request *r, const struct checked
     const bool is_as_passage = is_english == english_is(p->text);
     const bool is_translated = !is_as_passage && is_english == english_is(r->question) &&
                                c->cited != 0;
-    if (rc == SHOAL_OK && is_english && is_as_passage) {
+    if (rc == SHOAL_OK && can_judge(r, c->is_english)) {
         rc = judge(r, c, &verdict, why);
         out->is_judged = rc == SHOAL_OK && !verdict.input.truncated;
         rc = candidates_can_do_without(rc, why) ? SHOAL_OK : rc;
@@ -302,8 +379,8 @@ enum shoal_err verify_sentence(const struct verify_request *r, struct verificati
         .lacks_number = c.origin == ORIGIN_NONE || c.origin == ORIGIN_ELSEWHERE
     };
     /* Other languages have capitals for other words than names, and translate names. */
-    const bool lacks_name = p->lacks_code ||
-                            (p->lacks_name && english_is(c.text) && english_is(p->text));
+    c.is_english = english_is(c.text) && english_is(p->text);
+    const bool lacks_name = p->lacks_code || (p->lacks_name && c.is_english);
     /* A new number contradicts a premise only if that has too few to calculate it from. */
     const bool may_contradict = c.origin == ORIGIN_NONE && p->near.len == 1;
     return !lacks_name && (c.origin > ORIGIN_NONE || may_contradict) ? weigh(r, &c, out, why)

@@ -2,12 +2,13 @@
  *
  * Each name of the sentence must stand in the passages or the question, and each number too unless
  * it can be recalculated (arithmetic.h). Then the entailment model judges it against the best piece
- * of its premise (premise.h), and against the whole premise with the calculations. That model knows
- * only English. Without its word a sentence is entailed only as a copy. It is plausible if the
- * premise has most of its words, or if it cites and translates them into the language of the
- * question. The model finds contradictions in right sentences too, so a sentence counts as
- * contradicted only if it is so both times. It also misses near copies, so a sentence whose
- * words the premise has is entailed unless the model objects.
+ * of its premise (premise.h), against the whole premise with the calculations, and against the
+ * passage. Other languages than English have a model of their own. Without a model's word a
+ * sentence is entailed only as a copy. It is plausible if the premise has most of its words, or if
+ * it cites and translates them into the language of the question. The model finds contradictions in
+ * right sentences too, so a sentence counts as contradicted only if both premises contradict it. It
+ * also misses near copies, so a sentence whose words the premise has is entailed unless the model
+ * objects.
  *
  * Threads: any; blocks. Everything lies in ctx->arena. */
 #ifndef SHOAL_RAG_ANSWER_VERIFY_H
@@ -15,6 +16,9 @@
 
 #include "models/routing/model_router.h"
 #include "rag/answer/premise.h"
+
+/* A sentence is a refusal if it entails so likely that there is no answer. */
+#define VERIFY_REFUSAL_MIN 0.9F
 
 enum finding {
     FINDING_INVENTED, /* It has a number or a name that no passage has, or few of their words. */
@@ -60,6 +64,11 @@ SHOAL_MUST_CHECK enum shoal_err verify_look_ahead(const struct verify_request *r
 /* Tells whether the sentence says that the passages have no answer. Errors as verify_sentence's. */
 SHOAL_MUST_CHECK enum shoal_err verify_refusal(const struct verify_request *r, bool *out,
                                                struct errbuf *why);
+
+/* Tells whether the model for other languages is on its way, as `why` then says. Its download
+ * begins with this call. */
+bool verify_awaits_checker(struct model_router *models, const struct query_context *ctx,
+                           struct errbuf *why);
 
 /* Tells whether `text` has each content word and number of `part`. Pure. SHOAL_ENOMEM. */
 SHOAL_MUST_CHECK enum shoal_err verify_has_words(struct slice text, struct slice part,

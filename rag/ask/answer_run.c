@@ -9,6 +9,12 @@
 
 #define DETAIL_BYTES_MAX 1024
 
+bool answer__is_gone(struct answer_run *a)
+{
+    a->stopped = a->stopped || a->listener->is_gone(a->listener->arg);
+    return a->stopped;
+}
+
 void answer__emit(struct answer_run *a, struct answer_event event)
 {
     event.answer = a->out;

@@ -9,6 +9,7 @@
 #include "models/routing/model_router.h"
 #include "rag/answer/draft.h"
 #include "rag/ask/ask.h"
+#include "rag/compute/compute.h"
 #include "rag/earlier.h"
 #include "rag/question/answer_kind.h"
 #include "rag/retrieve/passages.h"
@@ -37,6 +38,7 @@ struct answer_run {
     struct earlier_questions earlier;
     struct answer_draft draft; /* the best so far; its passages are set once ask_steps.c is done */
     const struct passages *hits; /* of the search for that draft, in their own order */
+    struct unsolved_table table;
     struct message_intent message;
     bool is_json;            /* A language model has written nothing but JSON. */
     bool has_several;        /* The message has more than one question. */
@@ -68,6 +70,8 @@ static inline uint64_t answer__now_ns(const struct answer_run *a)
     return clock_mono_ns(a->ctx->clock);
 }
 
+/* Asks the listener whether it has gone. */
+bool answer__is_gone(struct answer_run *a);
 /* Hands an event to the listener, unless that has gone. */
 void answer__emit(struct answer_run *a, struct answer_event event);
 /* Adds to the answer, and hands it out unless the answer is held. */
@@ -96,8 +100,11 @@ SHOAL_MUST_CHECK enum shoal_err answer__draft_each(struct answer_run *a, struct 
 /* Sets a->writer to the generator that the effort allows, and returns whether there is one that
  * writes answers. */
 bool answer__choose_writer(struct answer_run *a);
-/* Tells whether that one is still being fetched. */
-bool answer__awaits_writer(const struct answer_run *a);
+/* Sets out->is_writing: a verified draft or a conflict leads, and otherwise that model writes. */
+SHOAL_MUST_CHECK enum shoal_err answer__decide_on_writing(struct answer_run *a);
+/* Sets out->awaits_model if that model is being fetched, or one without which all that it writes
+ * would be withheld. a->model_trouble tells of the latter, and nothing is to be written then. */
+void answer__await_models(struct answer_run *a);
 /* Fills a->plan with that generator, or with the targets of its alias. */
 SHOAL_MUST_CHECK enum shoal_err answer__plan_writers(struct answer_run *a, struct errbuf *why);
 /* A trusted model has tools and a long prompt, and can outdo the draft's confidence. */

@@ -4,16 +4,14 @@
 #include "base/scan.h"
 #include "base/scope.h"
 #include "base/utf8.h"
+#include "models/default_writer.h"
 #include "rag/answer/annotation.h"
-#include "rag/answer/quote.h"
-#include "rag/answer/verify.h"
 #include "rag/ask/claim.h"
 #include "rag/ask/marking.h"
 #include "rag/ask/sources.h"
 #include "rag/calibration.h"
 #include "rag/ingest/documents.h"
 #include "rag/parts.h"
-#include "rag/retrieve/english.h"
 #include "rag/retrieve/excerpt.h"
 #include "rag/retrieve/spans.h"
 
@@ -99,41 +97,9 @@ static enum shoal_err say_draft(struct answer_run *a)
     return say_quotes(a);
 }
 
-static bool is_short_fact(const struct answer_run *a)
-{
-    const struct answer_draft *d = &a->draft;
-    struct slice asking;
-    return d->step == ANSWER_STEP_READ &&
-           !answer_kind_is_open(answer_kind_of(a->question, &asking)) &&
-           !answer_draft_form(d, d->sentences).has_lines &&
-           english_is(a->question) == english_is(d->text);
-}
-
-/* A verified quote or calculation leads, and otherwise the model writes. But a rule is as sure of a
- * question that it has misread. So a model with tools, which can do better, is spared only a short
- * fact whose quote has the question's words: an income is no margin. */
-static enum shoal_err decide_on_writing(struct answer_run *a, struct errbuf *why)
-{
-    const struct answer_draft *d = &a->draft;
-    const struct ask_request *r = a->request;
-    bool is_literal = false;
-    if (!a->has_writer || (d->passages->len == 0 && !answer_draft_answers(d))) {
-        return SHOAL_OK;
-    }
-    const bool leads = d->confidence >= calibration.fitted.verified_min &&
-                       r->effort == ASK_EFFORT_AUTO && r->instructions.len == 0 &&
-                       r->question.len <= ASK_QUESTION_MAX;
-    TRY(verify_has_words(d->text, a->question, a->ctx->arena, &is_literal));
-    const bool is_plain_fact = is_literal && r->history_len == 0 && is_short_fact(a);
-    a->way_min = leads ? MODEL_WAY_TOOLS : MODEL_WAY_PASSAGES;
-    a->out->is_writing = !leads || (answer__is_trusted(&a->writer) && !is_plain_fact);
-    a->out->awaits_model = a->out->is_writing && answer__awaits_writer(a);
-    return a->out->is_writing ? claim_read_message(a, why) : SHOAL_OK;
-}
-
 static enum shoal_err say_answer(struct answer_run *a, struct errbuf *why)
 {
-    if (!a->out->is_writing) {
+    if (!a->out->is_writing || a->model_trouble.code != SHOAL_OK) {
         return say_draft(a);
     }
     const enum shoal_err rc = answer__write_in_turn(a, why);
@@ -280,8 +246,12 @@ static enum shoal_err note_download(struct answer_run *a)
     for (const struct served_model *m = list; m < list + len; m++) {
         const bool is_for_english = m->kind != MODEL_RERANKER ||
                                     strcmp(m->name, calibration.multilingual_reranker) != 0;
-        if (!served_model_has_file(m) && m->kind != MODEL_EMBEDDER && m->kind != MODEL_GENERATOR &&
-            is_for_english == a->out->passages.is_english) {
+        const bool is_missed = strcmp(m->name, MULTILINGUAL_CHECKER) == 0
+                                   ? !m->is_on_demand && !a->out->passages.is_english &&
+                                         a->out->generation.generated_tokens > 0
+                                   : m->kind != MODEL_EMBEDDER && m->kind != MODEL_GENERATOR &&
+                                         is_for_english == a->out->passages.is_english;
+        if (!served_model_has_file(m) && is_missed) {
             char text[sizeof(m->name) + sizeof(m->fetch) + 96];
             (void)snprintf(text, sizeof(text),
                            "(This answer was made without the model %s, which would make it "
@@ -318,6 +288,13 @@ static enum shoal_err note_doubts(struct answer_run *a)
 /* Tells what has kept a language model from its work. One cause is enough. */
 static enum shoal_err note_trouble(struct answer_run *a)
 {
+    if (a->out->awaits_model && a->model_trouble.code == SHOAL_EUNAVAILABLE) {
+        /* The state of a download is for the application, and no part of the answer. */
+        a->out->cause = arena_strndup(a->ctx->arena, a->model_trouble.text,
+                                      strlen(a->model_trouble.text));
+        TRY_ALLOC(a->out->cause);
+        return note(a, "(No language model has written this, since a model is being fetched.)");
+    }
     return note_error(a,
                       a->out->is_generated ? "The language model's text is incomplete"
                                            : "No language model has written this",
@@ -535,7 +512,11 @@ static enum shoal_err answer_question(struct answer_run *a, bool *begun, struct 
 {
     a->has_writer = answer__choose_writer(a);
     TRY(answer__draft_each(a, why));
-    TRY(decide_on_writing(a, why));
+    TRY(answer__decide_on_writing(a));
+    if (a->out->is_writing) {
+        answer__await_models(a);
+        TRY(claim_read_message(a, why));
+    }
     *begun = true;
     TRY(show_passages(a));
     TRY(say_answer(a, why));

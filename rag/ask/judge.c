@@ -53,12 +53,16 @@ static bool is_strict(const struct judge *c)
     return !c->is_trusted && c->run->request->effort == ASK_EFFORT_AUTO && !c->run->is_json;
 }
 
-/* Leaves out the rest of the reply, and takes back what is held. */
+/* Leaves out the rest of the reply, and takes back what is held. Where a small model has found no
+ * answer with support, an unverified quote is mostly beside the point too. */
 static void withhold(struct judge *c)
 {
     struct answer_run *a = c->run;
     if (a->is_held) {
         a->text.len = a->out->sentences_len = 0;
+    }
+    if (is_strict(c) && a->text.len == 0 && answer_draft_is_quoted(&a->draft)) {
+        a->draft_min = calibration.fitted.verified_min;
     }
     c->is_over = a->has_left_out = true;
 }
@@ -79,7 +83,7 @@ static enum shoal_err check_sentence(struct judge *c, const struct verify_reques
     TRY(claim_decide(a, r, v, is_claim, c->why));
     const bool may_be = prompt_has_refusal(r->sentence) || ((a->text.len == 0 || a->has_several) &&
                                                             (*is_claim || a->message.logit > 0));
-    return may_be && !a->is_json && v->support <= calibration.support.entailed_min
+    return may_be && !a->is_json && v->support < VERIFY_REFUSAL_MIN
                ? verify_refusal(r, is_refusal, c->why)
                : SHOAL_OK;
 }
@@ -103,17 +107,18 @@ static enum shoal_err judge_sentence(struct judge *c, struct slice spaced, struc
         rc = check_sentence(c, &r, &v, &is_claim, &is_refusal);
     }
     /* Models explain a refusal at length, before or behind it. So a reply that begins without
-     * support waits for its end. */
+     * support waits for its end, unless it would be withheld anyway. */
     const bool may_refuse = is_first && !a->has_several && !c->is_trusted &&
                             (is_refusal || (v.finding != FINDING_ENTAILED && !v.is_unchecked &&
                                             (is_claim || a->message.logit > 0)));
-    if ((is_refusal && is_first && behind.len == 0) ||
+    if ((is_refusal && is_first && (behind.len == 0 || (may_refuse && is_strict(c)))) ||
         (may_refuse && (ends_with_refusal(r.sentence) || (at_end && ends_with_refusal(behind))))) {
         return take_refusal(c, at_end ? line_trim(unjudged(c)) : r.sentence);
     }
     a->lacks_some |= is_refusal && a->has_several;
     v = is_refusal ? (struct verification){ .is_unchecked = true } : v;
-    c->is_waiting = ((is_claim && v.lacks_number) || may_refuse) && !at_end;
+    c->is_waiting = !at_end &&
+                    ((is_claim && v.lacks_number) || (may_refuse && !(is_claim && is_strict(c))));
     if (rc != SHOAL_OK || c->is_waiting) {
         return rc;
     }
@@ -176,6 +181,7 @@ void judge_init(struct judge *c, struct answer_run *run, struct errbuf *why)
     c->is_yes_no = !run->has_several &&
                    answer_kind_of(run->question, &asking) == ANSWER_KIND_YES_NO;
     run->lacks_some = run->has_left_out = false;
+    run->check_note.len = 0;
     run->is_held = answer_draft_answers(&run->draft);
     buf_init(&c->written, ANSWER_BYTES_MAX);
 }

@@ -6,7 +6,6 @@
 #include "rag/compute/grep.h"
 #include "rag/ingest/documents_read.h"
 #include "rag/retrieve/passage_metadata.h"
-#include "rag/tables/sql.h"
 #include "server/documents/payload.h"
 #include "text/clean.h"
 
@@ -64,9 +63,6 @@ enum shoal_err sources_add_hits(struct sources *s, const struct passage *hits, s
                                 uint64_t wide_tokens)
 {
     const size_t known = s->context.passages.len;
-    for (size_t i = 0, told = 0; i < len; i++) {
-        (void)is_repeat(s, &hits[i].id, known, &told);
-    }
     const enum shoal_err rc = context_add_hits(&s->context, hits, len, len, wide_tokens);
     note_read(s, known);
     return rc;
@@ -136,43 +132,33 @@ static enum shoal_err add_lines(struct sources *s, const struct grep_page *page)
     return rc;
 }
 
-/* Appends a line for each row, in the form of a stored table's rows. */
-static void put_rows(struct json_value result, struct buf *out)
+/* Makes a line of each row, in the form of a stored table's rows. */
+static enum shoal_err write_rows(const struct sql_result *r, struct arena *arena, struct slice *out)
 {
-    struct json_value columns = result;
-    struct json_value rows = result;
+    SCOPED(json_free) struct json_doc *columns = NULL;
+    SCOPED(json_free) struct json_doc *rows = NULL;
     struct json_value row;
-    (void)json_get(result, "columns", &columns);
-    (void)json_get(result, "rows", &rows);
-    for (struct json_iter it = json_iter(rows); json_next(&it, NULL, &row);) {
-        struct json_iter sides[] = { json_iter(columns), json_iter(row) };
+    TRY(json_parse(r->columns, &columns, NULL));
+    TRY(json_parse(r->rows, &rows, NULL));
+    struct buf lines = buf_make(arena->max);
+    for (struct json_iter it = json_iter(json_root(rows)); json_next(&it, NULL, &row);) {
+        struct json_iter sides[] = { json_iter(json_root(columns)), json_iter(row) };
         struct json_value v;
         struct slice text;
-        (void)buf_append(out, "\n", out->len > 0);
+        (void)buf_append(&lines, "\n", lines.len > 0);
         for (size_t i = 0; json_next(&sides[i % 2], NULL, &v); i++) {
-            (void)buf_append_str(out, i == 0 ? "" : i % 2 == 0 ? " | " : ": ");
-            (void)(json_string(v, &text) ? buf_append_slice(out, text) : json_print(v, out));
+            (void)buf_append_str(&lines, i == 0 ? "" : i % 2 == 0 ? " | " : ": ");
+            (void)(json_string(v, &text) ? buf_append_slice(&lines, text) : json_print(v, &lines));
         }
     }
+    return buf_keep(&lines, arena, out);
 }
 
-/* A query that reads no table has only the model's own numbers, so its result is no evidence. */
-static enum shoal_err add_rows(struct sources *s, const struct tool_result *result)
+enum shoal_err sources_add_rows(struct sources *s, const struct sql_result *r)
 {
-    const struct sql_result *r = result->reply;
     struct passage p = { .title = SLICE_LIT("Result of an SQL query") };
-    struct json_doc *doc = NULL;
-    struct buf text;
     provenance_merge(&s->run->out->provenance, &r->provenance, s->run->ctx->arena);
-    if (json_parse(result->json, &doc, NULL) != SHOAL_OK) {
-        return SHOAL_ENOMEM;
-    }
-    buf_init(&text, s->run->ctx->arena->max);
-    put_rows(json_root(doc), &text);
-    json_free(doc);
-    if (buf_keep(&text, s->run->ctx->arena, &p.text) != SHOAL_OK) {
-        return SHOAL_ENOMEM;
-    }
+    TRY(write_rows(r, s->run->ctx->arena, &p.text));
     if (!slice_is(r->warnings, "[]")) {
         put_remark(s, "Warnings", r->warnings);
     }
@@ -199,17 +185,24 @@ static enum shoal_err add_rows(struct sources *s, const struct tool_result *resu
     return sources_add_text(s, p, true);
 }
 
+static enum shoal_err add_found(struct sources *s, const struct passages *found)
+{
+    const size_t known = s->context.passages.len;
+    for (size_t i = 0, told = 0; i < found->len; i++) {
+        (void)is_repeat(s, &found->list[i].id, known, &told);
+    }
+    return sources_add_hits(s, found->list, found->len, s->context.tokens_max);
+}
+
 enum shoal_err sources_add_result(struct sources *s, const struct tool_call *call,
                                   const struct tool_result *result)
 {
-    const struct passages *found = result->reply;
     put_remark(s, "Warning", slice_from_str(result->warning));
     switch (result->evidence) {
-    case EVIDENCE_PASSAGES:
-        return sources_add_hits(s, found->list, found->len, s->context.tokens_max);
+    case EVIDENCE_PASSAGES: return add_found(s, result->reply);
     case EVIDENCE_GREP_PAGE: return add_lines(s, result->reply);
     case EVIDENCE_READING: return add_reading(s, result->reply);
-    case EVIDENCE_SQL_RESULT: return add_rows(s, result);
+    case EVIDENCE_SQL_RESULT: return sources_add_rows(s, result->reply);
     default:
         return sources_add_text(s, (struct passage){ .title = call->name, .text = result->json },
                                 true);

@@ -8,6 +8,7 @@
 
 #include "rag/ask/answer_run.h"
 #include "rag/context/context.h"
+#include "rag/tables/sql.h"
 
 struct sources {
     const struct answer_run *run;
@@ -25,6 +26,9 @@ SHOAL_MUST_CHECK enum shoal_err sources_add_hits(struct sources *s, const struct
 /* Adds a text that is no run of chunks, as far as it has room. */
 SHOAL_MUST_CHECK enum shoal_err sources_add_text(struct sources *s, struct passage p,
                                                  bool is_doubtful);
+/* Adds the result of a query. One that reads no table has only the model's own numbers, so it is no
+ * evidence, and no source is added. Nor is one without rows. */
+SHOAL_MUST_CHECK enum shoal_err sources_add_rows(struct sources *s, const struct sql_result *r);
 SHOAL_MUST_CHECK enum shoal_err sources_add_result(struct sources *s, const struct tool_call *call,
                                                    const struct tool_result *result);
 

@@ -29,6 +29,7 @@ static enum shoal_err compute(const struct step_state *s, enum answer_step step,
     rc = rc == SHOAL_OK ? run(&request, d->passages, &result, why) : rc;
     s->run->needs_calculation = result.needs_calculation &&
                                 result.confidence < calibration.fitted.verified_min;
+    s->run->table = result.unsolved;
     if (rc == SHOAL_OK && result.dropped.len > 0) {
         (void)answer__trace(s->run, step, "%.*s", STEP_TEXT(result.dropped));
     }

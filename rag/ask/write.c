@@ -7,6 +7,7 @@
 #include "rag/ask/answer_run.h"
 #include "rag/ask/judge.h"
 #include "rag/ask/tool_loop.h"
+#include "rag/ask/write_query.h"
 
 #include <inttypes.h>
 #include <string.h>
@@ -69,9 +70,7 @@ static bool on_call(void *arg, const struct tool_call_delta *delta)
 
 static bool is_gone(void *arg)
 {
-    struct answer_run *a = ((struct model_writing *)arg)->run;
-    a->stopped = a->stopped || a->listener->is_gone(a->listener->arg);
-    return a->stopped;
+    return answer__is_gone(((struct model_writing *)arg)->run);
 }
 
 /* Makes the first request for run->writer. The arguments are as in struct tool_loop. */
@@ -237,17 +236,25 @@ static enum shoal_err end_at_provider(struct model_writing *w, enum shoal_err rc
     return judged;
 }
 
-static enum shoal_err generate(struct model_writing *w, const struct served_model *model)
+/* Returns the request's context, with the deadline of the model. */
+static struct query_context context_of_writer(const struct answer_run *a)
 {
-    struct answer_run *a = w->run;
     struct query_context ctx = *a->ctx;
     const uint64_t begun_ns = answer__now_ns(a);
     const bool is_optional = a->request->effort == ASK_EFFORT_AUTO;
-    if ((is_optional || model->provider[0] != '\0') && begun_ns < ctx.deadline_ns) {
+    if ((is_optional || a->writer.provider[0] != '\0') && begun_ns < ctx.deadline_ns) {
         const uint64_t spared_ns = (ctx.deadline_ns - begun_ns) / SPARED_SHARE;
         ctx.deadline_ns -= spared_ns < SPARED_NS_MAX ? spared_ns : SPARED_NS_MAX;
     }
-    const enum shoal_err rc = converse(w, &ctx);
+    return ctx;
+}
+
+static enum shoal_err generate(struct model_writing *w, const struct query_context *ctx)
+{
+    struct answer_run *a = w->run;
+    const struct served_model *model = &a->writer;
+    const bool is_optional = a->request->effort == ASK_EFFORT_AUTO;
+    const enum shoal_err rc = converse(w, ctx);
     if (w->check.is_over) { /* The model was stopped here, and not canceled by the caller. */
         memcpy(a->out->generation.finish, "stop", sizeof("stop"));
     }
@@ -301,16 +308,39 @@ static void adopt_sources(struct answer_run *a, struct sources *s)
     show_context(a, s);
 }
 
-enum shoal_err answer__write(struct answer_run *a, struct errbuf *why)
+static enum shoal_err write_pass(struct model_writing *w, const struct query_context *ctx,
+                                 bool *passes)
+{
+    judge_init(&w->check, w->run, w->why);
+    enum shoal_err rc = generate(w, ctx);
+    if (rc == SHOAL_OK) {
+        rc = judge_conclude(&w->check, passes);
+    }
+    judge_release(&w->check);
+    return rc;
+}
+
+static enum shoal_err write_passes(struct model_writing *w, const struct query_context *ctx,
+                                   bool *passes)
+{
+    struct answer_run *a = w->run;
+    bool has_more = false;
+    TRY(write_pass(w, ctx, passes));
+    if (w->loop == NULL || a->out->is_generated || a->stopped ||
+        a->model_trouble.code != SHOAL_OK || a->text_trouble.code != SHOAL_OK) {
+        return SHOAL_OK;
+    }
+    TRY(tool_loop_read_on(w->loop, &has_more));
+    return has_more ? write_pass(w, ctx, passes) : SHOAL_OK;
+}
+
+static enum shoal_err write_from_passages(struct answer_run *a, const struct query_context *ctx,
+                                          struct errbuf *why)
 {
     struct model_writing w = { .run = a, .why = why, .found = a->draft.passages };
     bool passes = false;
-    judge_init(&w.check, a, why);
     buf_init(&w.reply, ANSWER_BYTES_MAX);
-    enum shoal_err rc = generate(&w, &a->writer);
-    if (rc == SHOAL_OK) {
-        rc = judge_conclude(&w.check, &passes);
-    }
+    const enum shoal_err rc = write_passes(&w, ctx, &passes);
     if (w.loop != NULL && a->out->is_generated) {
         adopt_sources(a, &w.loop->sources);
     } else {
@@ -320,9 +350,24 @@ enum shoal_err answer__write(struct answer_run *a, struct errbuf *why)
         show_context(a, &w.loop->sources);
     }
     buf_release(&w.reply);
-    judge_release(&w.check);
     if (rc == SHOAL_OK && !a->stopped && a->model_trouble.code == SHOAL_OK) {
         rollout_trial_note_answer(a->models, &a->plan->targets[a->plan->at], passes);
     }
     return rc;
+}
+
+/* A trusted model has SQL among its tools. */
+enum shoal_err answer__write(struct answer_run *a, struct errbuf *why)
+{
+    const struct query_context ctx = context_of_writer(a);
+    if (a->table.series.len > 0 && !a->has_several && !answer__is_trusted(&a->writer)) {
+        struct sources *rows = arena_array(a->ctx->arena, 1, sizeof(*rows));
+        TRY_ALLOC(rows);
+        TRY(write_query(a, &ctx, rows, why));
+        if (a->out->is_generated) {
+            a->draft.passages = &rows->context.passages;
+            adopt_sources(a, rows);
+        }
+    }
+    return a->out->is_generated || a->stopped ? SHOAL_OK : write_from_passages(a, &ctx, why);
 }

@@ -1,6 +1,9 @@
-/* Which language model writes an answer, and how far it is believed. */
+/* Whether a language model writes an answer, which one, and how far it is believed. */
+#include "base/scope.h"
 #include "models/routing/alias_chat.h"
+#include "rag/answer/verify.h"
 #include "rag/ask/answer_run.h"
+#include "rag/retrieve/english.h"
 #include "slm/hub/pull.h"
 
 #include <string.h>
@@ -50,9 +53,53 @@ bool answer__choose_writer(struct answer_run *a)
     return writes;
 }
 
-bool answer__awaits_writer(const struct answer_run *a)
+static bool is_short_fact(const struct answer_run *a)
 {
-    return a->writer.is_awaited && strcmp(a->writer.fetch, PULL_GIVEN_UP) != 0;
+    const struct answer_draft *d = &a->draft;
+    struct slice asking;
+    return d->step == ANSWER_STEP_READ &&
+           !answer_kind_is_open(answer_kind_of(a->question, &asking)) &&
+           !answer_draft_form(d, d->sentences).has_lines &&
+           english_is(a->question) == english_is(d->text);
+}
+
+static bool draft_leads(const struct answer_run *a)
+{
+    const struct answer_draft *d = &a->draft;
+    const struct ask_request *r = a->request;
+    return (d->confidence >= calibration.fitted.verified_min || d->is_conflict) &&
+           r->effort == ASK_EFFORT_AUTO && r->instructions.len == 0 &&
+           r->question.len <= ASK_QUESTION_MAX;
+}
+
+/* A rule is as sure of a question that it has misread. So a model with tools, which can do better,
+ * is spared only a short fact whose quote has the question's words: an income is no margin. */
+enum shoal_err answer__decide_on_writing(struct answer_run *a)
+{
+    const struct answer_draft *d = &a->draft;
+    bool is_literal = false;
+    if (!a->has_writer || (d->passages->len == 0 && !answer_draft_answers(d))) {
+        return SHOAL_OK;
+    }
+    TRY(verify_has_words(d->text, a->question, a->ctx->arena, &is_literal));
+    const bool is_plain_fact = is_literal && a->request->history_len == 0 && is_short_fact(a);
+    const bool leads = draft_leads(a);
+    a->way_min = leads ? MODEL_WAY_TOOLS : MODEL_WAY_PASSAGES;
+    a->out->is_writing = !leads || (answer__is_trusted(&a->writer) && !is_plain_fact);
+    return SHOAL_OK;
+}
+
+void answer__await_models(struct answer_run *a)
+{
+    const bool needs_checker = !a->draft.passages->is_english && !answer__is_trusted(&a->writer) &&
+                               a->request->effort == ASK_EFFORT_AUTO;
+    struct errbuf cause = { 0 };
+    const bool lacks_checker = needs_checker && verify_awaits_checker(a->models, a->ctx, &cause);
+    const bool lacks_writer = a->writer.is_awaited && strcmp(a->writer.fetch, PULL_GIVEN_UP) != 0;
+    a->out->awaits_model = lacks_checker || lacks_writer;
+    if (lacks_checker && !lacks_writer) { /* The request to a writer begins its download. */
+        (void)err_repeat(&a->model_trouble, SHOAL_EUNAVAILABLE, &cause);
+    }
 }
 
 enum shoal_err answer__plan_writers(struct answer_run *a, struct errbuf *why)

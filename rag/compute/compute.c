@@ -1,10 +1,12 @@
 #include "rag/compute/compute.h"
 
 #include "base/scan.h"
+#include "base/scope.h"
 #include "rag/calibration_tables.h"
 #include "rag/compute/citing.h"
 #include "rag/compute/table_choice.h"
 #include "rag/compute/table_wording.h"
+#include "rag/tables/sql_schema.h"
 
 #include <math.h>
 
@@ -243,6 +245,24 @@ static struct table_candidate *find_best(const struct table_search *s)
     return best;
 }
 
+/* A query adds something if the question calculates, or if the first hit lacks some of the rows.
+ * The rows of a report are different things, which a model had better read. */
+static bool wants_query(const struct table_search *s, const struct table_candidate *c)
+{
+    const struct table_answer *a = &c->answer;
+    if (c->series.len == 0 || c->table.is_report || !a->is_linked ||
+        point_id_compare(&c->passage.id, &s->found->list[0].id) != 0) {
+        return false;
+    }
+    const bool has_rest = (a->left_over | a->left_out) != 0 ||
+                          a->confidence < calibration.fitted.answer_min;
+    const struct table_piece *whole = &c->series.tables[0].whole;
+    const bool is_shown = c->series.len == 1 && whole->begin >= c->passage.begin &&
+                          whole->end <= c->passage.end;
+    return has_rest && c->confidence < calibration.fitted.verified_min &&
+           (!is_shown || a->needs_calculation || table_query_calculates(&a->query));
+}
+
 static enum shoal_err answer_from_tables(struct table_search *s, struct computation *out)
 {
     const enum shoal_err rc = table_choice_ask(s);
@@ -251,6 +271,11 @@ static enum shoal_err answer_from_tables(struct table_search *s, struct computat
         return rc;
     }
     out->needs_calculation = best->is_first && best->answer.needs_calculation;
+    if (wants_query(s, best)) {
+        out->unsolved.series = best->series;
+        TRY(sql_schema_of(best->series.name, &best->table, s->request->question, s->arena,
+                          &out->unsolved.schema));
+    }
     if (best->confidence == 0) {
         return rc;
     }

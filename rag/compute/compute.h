@@ -13,6 +13,7 @@
 #include "rag/compute/cited_cells.h"
 #include "rag/earlier.h"
 #include "rag/retrieve/provenance.h"
+#include "rag/tables/table_list.h"
 #include "server/gateway/gateway.h"
 
 struct compute_request {
@@ -35,6 +36,12 @@ struct computed_sentence {
     struct cited_tables cells; /* of the whole calculation, in its first sentence */
 };
 
+/* A table that the question is about, though the planner has not accounted for all its words. */
+struct unsolved_table {
+    struct table_series series; /* empty: there is none */
+    struct slice schema;        /* see rag/tables/sql_schema.h */
+};
+
 struct computation {
     struct slice text;    /* the answer with its calculation, and [n] for the cited passages */
     size_t cited_len;     /* The first so many of found->list are cited. */
@@ -44,6 +51,7 @@ struct computation {
     float confidence;     /* 0..1 */
     bool is_conflict;     /* Tables answer equally well, and their results differ. */
     bool needs_calculation; /* No single row of the likeliest table is the answer. */
+    struct unsolved_table unsolved;
     struct computed_sentence sentences[COMPUTED_SENTENCES_MAX];
     size_t sentences_len;
 };

@@ -308,8 +308,10 @@ static enum shoal_err put_result(struct sql_tables *all, sqlite3_stmt *asked,
     return rc;
 }
 
-enum shoal_err sql_run(const struct table_scope *scope, struct slice query, uint32_t limit,
-                       struct sql_result *out, struct errbuf *why)
+/* Without a `list`, the query sees all tables of the scope. */
+static enum shoal_err run(const struct table_scope *scope, const struct table_list *list,
+                          struct slice query, uint32_t limit, struct sql_result *out,
+                          struct errbuf *why)
 {
     const struct query_context *ctx = scope->ctx;
     struct sql_tables all = { .sandbox = { .clock = ctx->clock, .deadline_ns = ctx->deadline_ns },
@@ -322,8 +324,14 @@ enum shoal_err sql_run(const struct table_scope *scope, struct slice query, uint
         return err_set(why, SHOAL_EINVAL, "query: must be a text of 1 to %d bytes",
                        SQL_QUERY_BYTES_MAX);
     }
-    TRY(sql_query_read(query, ctx->arena, &all.query) ? table_list_read(scope, 0, &all.list, why)
-                                                      : SHOAL_ENOMEM);
+    if (!sql_query_read(query, ctx->arena, &all.query)) {
+        return SHOAL_ENOMEM;
+    }
+    if (list != NULL) {
+        all.list = *list;
+    } else {
+        TRY(table_list_read(scope, 0, &all.list, why));
+    }
     int code = prepare(&all, query, &statement);
     code = code == SQLITE_OK ? prepare_with_facets(&all, &checked) : code;
     const enum shoal_err rc = code == SQLITE_OK
@@ -340,4 +348,20 @@ enum shoal_err sql_run(const struct table_scope *scope, struct slice query, uint
         atomic_fetch_add(&ctx->stats->work, clock_mono_ns(ctx->clock) - all.sandbox.start_ns);
     }
     return rc;
+}
+
+enum shoal_err sql_run(const struct table_scope *scope, struct slice query, uint32_t limit,
+                       struct sql_result *out, struct errbuf *why)
+{
+    return run(scope, NULL, query, limit, out, why);
+}
+
+enum shoal_err sql_run_on(const struct table_scope *scope, struct table_series series,
+                          struct slice query, uint32_t limit, struct sql_result *out,
+                          struct errbuf *why)
+{
+    const struct table_list list = {
+        .series = &series, .tables = series.tables, .len = 1, .tables_len = series.len
+    };
+    return run(scope, &list, query, limit, out, why);
 }

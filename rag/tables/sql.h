@@ -22,6 +22,11 @@ struct sql_result {
  * it is over a bound. Other errors are those of query_scroll(). */
 SHOAL_MUST_CHECK enum shoal_err sql_run(const struct table_scope *scope, struct slice query,
                                         uint32_t limit, struct sql_result *out, struct errbuf *why);
+/* The same for a query that sees only this series, under its name. */
+SHOAL_MUST_CHECK enum shoal_err sql_run_on(const struct table_scope *scope,
+                                           struct table_series series, struct slice query,
+                                           uint32_t limit, struct sql_result *out,
+                                           struct errbuf *why);
 
 /* Warns of documents whose tables the list lacks. Errors as query_count(). */
 SHOAL_MUST_CHECK enum shoal_err sql_warn_of_unlisted(const struct table_scope *scope,
