@@ -32,7 +32,8 @@ enum err_cause {
     ERR_CAUSE_NO_TEXT,        /* OCR finds no text in a picture. */
     ERR_CAUSE_MODEL_UNKNOWN,  /* No worker or provider has a model of the name. */
     ERR_CAUSE_NO_MEMORY,      /* A library has turned a lack of memory into another failure. */
-    ERR_CAUSE_SHARD_MISSING   /* A read of this process lacks the answer of a shard. */
+    ERR_CAUSE_SHARD_MISSING,  /* A read of this process lacks the answer of a shard. */
+    ERR_CAUSE_VECTOR_DIM      /* A vector has another dimension than its space. */
 };
 
 /* These follow the name of a model. The Python package knows the first one too. */

@@ -1,5 +1,6 @@
 #include "server/service/service.h"
 
+#include "base/err_cause.h"
 #include "base/hash.h"
 #include "base/mem.h"
 #include "base/memory_budget.h"
@@ -332,6 +333,17 @@ static enum shoal_err allow_partial(struct call *call)
     return SHOAL_OK;
 }
 
+/* The usual cause of a wrong dimension is a vector of another model. */
+static void name_embedder(struct call *call)
+{
+    const struct collection *c = call->collection;
+    if (err_has_cause(&call->why, ERR_CAUSE_VECTOR_DIM) && c != NULL && c->embedder[0] != '\0') {
+        const size_t len = strlen(call->why.text);
+        (void)snprintf(call->why.text + len, sizeof(call->why.text) - len,
+                       "; the collection's embedder is %s", c->embedder);
+    }
+}
+
 static enum shoal_err run_work(struct call *call, service_work_fn *work)
 {
     TRY(enter(call));
@@ -340,6 +352,9 @@ static enum shoal_err run_work(struct call *call, service_work_fn *work)
     enum shoal_err rc = try_work(call, work);
     while (retries(call, rc)) {
         rc = try_work(call, work);
+    }
+    if (rc == SHOAL_EINVAL) {
+        name_embedder(call);
     }
     if (call->caller->has_tenant_key && call->operation->right == NEEDS_WRITE &&
         !call->is_deferred && call->service->config.after_tenant_write != NULL) {

@@ -1,5 +1,6 @@
 #include "shard/field/schema.h"
 
+#include "base/err_cause.h"
 #include "base/json/json_members.h"
 #include "index/max_sim.h"
 #include "index/scan.h"
@@ -56,8 +57,9 @@ enum shoal_err schema_refuse_name(struct errbuf *why, struct slice name)
 
 enum shoal_err schema_refuse_dim(struct errbuf *why, size_t expected, size_t got)
 {
-    return err_set(why, SHOAL_EINVAL, "a vector of another dimension: expected dim: %zu, got %zu",
-                   expected, got);
+    (void)err_set(why, SHOAL_EINVAL, "a vector of another dimension: expected dim: %zu, got %zu",
+                  expected, got);
+    return err_because(why, ERR_CAUSE_VECTOR_DIM, SHOAL_EINVAL);
 }
 
 static bool is_same(const struct space *a, const struct space *b)

@@ -261,8 +261,9 @@ static enum shoal_err find_embedder(struct call *call, const struct text_vector 
     }
     if (out->dim != space->dim) {
         rc = refuse_vector_dim(&why, space->dim, out->dim);
-        return err_set(&call->why, rc, "%s from the model \"%.*s\"", why.text, quoted,
-                       t->model.data);
+        (void)err_set(&call->why, rc, "%s from the model \"%.*s\"", why.text, quoted,
+                      t->model.data);
+        return err_because(&call->why, ERR_CAUSE_VECTOR_DIM, rc);
     }
     return is_replaced ? call_warn(call, "the collection's embedder %s was used in place of %s",
                                    DOCUMENT_EMBEDDER, SMALL_EMBEDDER)

@@ -1,5 +1,7 @@
 #include "server/catalog/refusals.h"
 
+#include "base/err_cause.h"
+
 #include <ctype.h>
 #include <inttypes.h>
 
@@ -64,8 +66,9 @@ enum shoal_err refuse_vector_name(struct errbuf *why, struct slice name)
 
 enum shoal_err refuse_vector_dim(struct errbuf *why, size_t expected, size_t got)
 {
-    return err_set_about(why, ERR_ABOUT_SENTENCE, SHOAL_EINVAL,
-                         "Vector dimension error: expected dim: %zu, got %zu", expected, got);
+    (void)err_set_about(why, ERR_ABOUT_SENTENCE, SHOAL_EINVAL,
+                        "Vector dimension error: expected dim: %zu, got %zu", expected, got);
+    return err_because(why, ERR_CAUSE_VECTOR_DIM, SHOAL_EINVAL);
 }
 
 /* --- limits of a collection ------------------------------------------------------------------- */
