@@ -4,6 +4,7 @@
 #include "base/mem.h"
 #include "base/scope.h"
 #include "models/best_embedder.h"
+#include "models/embedder_names.h"
 #include "models/providers/provider_check.h"
 #include "models/workers/models.h"
 #include "rag/ingest/converter.h"
@@ -81,9 +82,14 @@ enum shoal_err embedded_check_embedder(const char *dir, const char *name, struct
     SCOPED(mem_free) struct models *list = mem_alloc(sizeof(*list));
     TRY_ALLOC(list);
     TRY(models_load(dir, NULL, list, why));
-    if (best_embedder_of_word(name) == NULL &&
+    if (strcmp(name, FAST_EMBEDDER_WORD) != 0 && best_embedder_of_word(name) == NULL &&
         store_find(list, MODEL_EMBEDDER, slice_from_str(name)) == NULL) {
         return err_set(why, SHOAL_EINVAL, "no embedder is called \"%s\"", name);
     }
     return SHOAL_OK;
+}
+
+bool embedded_is_fast_embedder(struct slice name)
+{
+    return slice_is(name, DOCUMENT_EMBEDDER);
 }

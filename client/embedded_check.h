@@ -7,6 +7,7 @@
 
 #include "base/clock.h"
 #include "base/err.h"
+#include "base/slice.h"
 
 #include <stddef.h>
 
@@ -48,5 +49,7 @@ SHOAL_MUST_CHECK enum shoal_err embedded_check_models(const char *dir, const cha
 /* SHOAL_EINVAL: a server with this `dir` would have no such embedder of its own. */
 SHOAL_MUST_CHECK enum shoal_err embedded_check_embedder(const char *dir, const char *name,
                                                         struct errbuf *why);
+/* Returns whether this is the embedder that `--document-embedder fast` prefers. */
+bool embedded_is_fast_embedder(struct slice name);
 
 #endif

@@ -1,5 +1,7 @@
 #include "models/best_embedder.h"
 
+#include "models/embedder_names.h"
+
 #include <string.h>
 
 static const struct best_embedder embedders[] = {
@@ -15,7 +17,7 @@ static const struct best_embedder embedders[] = {
           "75897f93ff6f5e9794928467698176873f6993648c61aa95737684646e7c7b9a5d7b6c7a62878673"
           "559b88968c61527ea27c77c7a64e5e7293951f728c6c5d8796615f6bfd766c9286" },
     { .word = "best-multilingual",
-      .name = "granite-embedding-311m-multilingual-r2",
+      .name = LARGE_EMBEDDER,
       .source = "ibm-granite/granite-embedding-311m-multilingual-r2"
                 "@44399559930365213510b1ee2eb15ded83374f0e",
       .weights_sha256 = "dcb6431bfa6e817fe100a2b0521360cec3383963b03fa966b685de18ca310d31",

@@ -1,6 +1,6 @@
-/* Best embedders: what `--document-embedder best` and `best-multilingual` stand for. They do not
- * come with Shoal, so a worker fetches the one that is asked for. docs/BENCHMARK.md has the
- * measurements by which they were chosen.
+/* Best embedders: what `--document-embedder best` and `best-multilingual` stand for. A worker
+ * whose list lacks the one that is asked for fetches it. docs/BENCHMARK.md has the measurements by
+ * which they were chosen.
  *
  * Threads: pure functions. */
 #ifndef SHOAL_MODELS_BEST_EMBEDDER_H

@@ -4,6 +4,21 @@
 
 #include "server/collection/embedder_pair.h"
 
+#include <string.h>
+
+/* New collections of documents get this one by default. best_embedder.h describes it. */
+#define LARGE_EMBEDDER "granite-embedding-311m-multilingual-r2"
+/* With less memory for all models together, a worker does without it. */
+#define LARGE_EMBEDDER_MEMORY_MIN UINT64_C(1400000000)
+/* In the place of an embedder's name, this word asks for the default without LARGE_EMBEDDER. */
+#define FAST_EMBEDDER_WORD "fast"
+
+/* Returns whether the embedder comes with Shoal for documents. Requests must name such a one. */
+static inline bool embedder_is_for_documents(const char *name)
+{
+    return strcmp(name, LARGE_EMBEDDER) == 0 || strcmp(name, DOCUMENT_EMBEDDER) == 0;
+}
+
 /* A collection that is made during its download needs this to scale its cosines. */
 #define DOCUMENT_EMBEDDER_FINGERPRINT                                                            \
     "1:72957b7d898a5f9f766f8b7e7688a77666965292587e7890687c9655a17981ff83959c716a87999d9b7a545d" \

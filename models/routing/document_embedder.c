@@ -1,6 +1,8 @@
 #include "models/routing/document_embedder.h"
 
 #include "base/log.h"
+#include "base/mem.h"
+#include "base/scope.h"
 #include "models/best_embedder.h"
 #include "models/routing/model_router_registry.h"
 #include "slm/hub/pull.h"
@@ -9,12 +11,18 @@
 #define LOOK_NS UINT64_C(100000000)
 #define DOCUMENT_EMBEDDER_DIM 384
 
+/* Shoal's own embedders, from the best. */
+enum rank { RANK_LARGE, RANK_FAST, RANK_SMALL, RANKS };
+static const char *const ranked[RANKS] = { LARGE_EMBEDDER, DOCUMENT_EMBEDDER, SMALL_EMBEDDER };
+
 void document_embedder_set(struct model_router *router, const char *name)
 {
     struct worker_registry *r = router->registry;
     const struct best_embedder *best = best_embedder_of_word(name);
+    const struct slice named = slice_from_str(best != NULL ? best->name : name);
+    r->wants_fast_embedder = slice_is(named, FAST_EMBEDDER_WORD);
     (void)slice_put(r->document_embedder, sizeof(r->document_embedder), 0,
-                    slice_from_str(best != NULL ? best->name : name));
+                    r->wants_fast_embedder ? SLICE_LIT("") : named);
 }
 
 void document_embedder_set_absent(struct model_router *router, const char *cause)
@@ -22,70 +30,147 @@ void document_embedder_set_absent(struct model_router *router, const char *cause
     router->registry->embedder_absence = cause;
 }
 
-bool document_embedder_describe_absent(const struct model_router *router, struct served_model *out)
+/* Returns the embedder that the collection or the operator names. It may be empty. */
+static struct slice find_named(const struct worker_registry *r, struct slice asked)
+{
+    return asked.len > 0 && !slice_is(asked, FAST_EMBEDDER_WORD)
+               ? asked
+               : slice_from_str(r->document_embedder);
+}
+
+static enum rank wanted_rank(const struct worker_registry *r, struct slice asked)
+{
+    return r->wants_fast_embedder || slice_is(asked, FAST_EMBEDDER_WORD) ? RANK_FAST : RANK_LARGE;
+}
+
+bool document_embedder_describe_absent(const struct model_router *router, struct slice asked,
+                                       struct served_model *out)
 {
     const struct worker_registry *r = router->registry;
-    if (r->embedder_absence == NULL || r->document_embedder[0] != '\0') {
+    if (r->embedder_absence == NULL || find_named(r, asked).len > 0) {
         return false;
     }
-    *out = (struct served_model){ .name = DOCUMENT_EMBEDDER,
-                                  .kind = MODEL_EMBEDDER,
-                                  .dim = DOCUMENT_EMBEDDER_DIM };
+    const char *name = ranked[wanted_rank(r, asked)];
+    const struct best_embedder *best = best_embedder_of_name(name);
+    *out = (struct served_model){ .kind = MODEL_EMBEDDER,
+                                  .dim = best != NULL ? best->dim : DOCUMENT_EMBEDDER_DIM };
+    (void)slice_put(out->name, sizeof(out->name), 0, slice_from_str(name));
     return true;
 }
 
-static bool is_at_workers(struct model_router *router, struct slice name)
+const char *document_embedder_fingerprint(const char *name)
+{
+    const struct best_embedder *best = best_embedder_of_name(name);
+    if (best != NULL) {
+        return best->fingerprint;
+    }
+    return strcmp(name, DOCUMENT_EMBEDDER) == 0 ? DOCUMENT_EMBEDDER_FINGERPRINT : NULL;
+}
+
+/* --- what the workers have -------------------------------------------------------------------- */
+
+static bool is_at_workers(struct model_router *router, const char *name)
 {
     struct model_load load;
-    model_router_load(router, MODEL_EMBEDDER, name, &load);
+    model_router_load(router, MODEL_EMBEDDER, slice_from_str(name), &load);
     return load.workers > 0;
 }
 
-static bool is_usable(struct model_router *router, struct slice name, uint64_t deadline_ns)
+static bool find_at_workers(struct model_router *router, const char *name, struct served_model *out)
 {
-    const uint64_t until_ns = clock_mono_ns(router->clock) + HUB_WAIT_NS;
+    return is_at_workers(router, name) &&
+           model_router_find(router, MODEL_EMBEDDER, slice_from_str(name), out, NULL) == SHOAL_OK;
+}
+
+static bool has_file_below(struct model_router *router, enum rank rank)
+{
     struct served_model model;
-    while (is_at_workers(router, name) &&
-           model_router_find(router, MODEL_EMBEDDER, name, &model, NULL) == SHOAL_OK) {
-        if (!pull_awaits_hub(model.fetch)) {
-            return strcmp(model.fetch, PULL_GIVEN_UP) != 0 && model.trouble[0] == '\0';
+    for (size_t i = rank + 1; i < RANKS; i++) {
+        if (find_at_workers(router, ranked[i], &model) && served_model_has_file(&model)) {
+            return true;
         }
-        const uint64_t next_ns = clock_mono_ns(router->clock) + LOOK_NS;
-        if (next_ns > until_ns || next_ns > deadline_ns) {
-            return false;
-        }
-        clock_pause_until(router->clock, next_ns);
     }
     return false;
 }
 
-enum shoal_err document_embedder_choose(struct model_router *router, uint64_t deadline_ns,
-                                        struct slice *out, struct errbuf *why)
+/* A model may wait for its turn behind another one, so any download shows that the hub answers. */
+static bool hub_answers(struct model_router *router)
 {
-    *out = slice_from_str(router->registry->document_embedder);
-    if (out->len > 0) {
+    SCOPED(mem_free) struct served_model *list = mem_array(MODEL_ROUTER_LISTED_MAX, sizeof(*list));
+    const size_t len = list == NULL ? 0 : model_router_list(router, list, MODEL_ROUTER_LISTED_MAX);
+    for (size_t i = 0; i < len; i++) {
+        const char *fetch = list[i].fetch;
+        if (fetch[0] != '\0' && !pull_awaits_hub(fetch) && strcmp(fetch, PULL_GIVEN_UP) != 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Returns what keeps the embedder from serving now or after its download, or NULL. */
+static const char *find_obstacle(struct model_router *router, enum rank rank,
+                                 struct model_wait wait)
+{
+    struct served_model model;
+    struct embedder_fingerprint unused;
+    while (find_at_workers(router, ranked[rank], &model)) {
+        if (model.trouble[0] != '\0') {
+            return "cannot be loaded";
+        }
+        /* While the others are still to be fetched too, the hub's answer would decide nothing. */
+        if (served_model_has_file(&model) || !has_file_below(router, rank)) {
+            return NULL;
+        }
+        const uint64_t next_ns = clock_mono_ns(router->clock) + LOOK_NS;
+        const bool has_failed = strcmp(model.fetch, PULL_GIVEN_UP) == 0;
+        if (!has_failed && hub_answers(router)) {
+            return NULL;
+        }
+        if (has_failed || next_ns > wait.deadline_ns) {
+            return "cannot be fetched";
+        }
+        if (model.is_on_demand) { /* The request is refused, and begins the download. */
+            (void)!model_router_fingerprint(router, slice_from_str(ranked[rank]), wait, &model,
+                                            &unused, NULL);
+        }
+        clock_pause_until(router->clock, next_ns);
+    }
+    return "is not installed, or has too little memory";
+}
+
+/* --- choices ---------------------------------------------------------------------------------- */
+
+enum shoal_err document_embedder_choose(struct model_router *router, struct slice asked,
+                                        struct model_wait wait, struct embedder_choice *out,
+                                        struct errbuf *why)
+{
+    struct served_model first;
+    *out = (struct embedder_choice){ .name = find_named(router->registry, asked) };
+    if (out->name.len > 0) {
         return SHOAL_OK;
     }
-    struct served_model first;
-    const enum shoal_err rc = model_router_find(router, MODEL_EMBEDDER, *out, &first, why);
-    if (rc != SHOAL_OK || first.provider[0] != '\0' || strcmp(first.name, SMALL_EMBEDDER) != 0) {
-        return rc;
+    TRY(model_router_find(router, MODEL_EMBEDDER, out->name, &first, why));
+    if (first.provider[0] != '\0' || strcmp(first.name, SMALL_EMBEDDER) != 0) {
+        return SHOAL_OK;
     }
-    /* While both are still to be fetched, waiting for the hub would decide nothing. */
-    const struct slice better = SLICE_LIT(DOCUMENT_EMBEDDER);
-    if (served_model_has_file(&first) ? is_usable(router, better, deadline_ns)
-                                      : is_at_workers(router, better)) {
-        *out = better;
-    } else {
-        log_info("a new collection gets the small embedder", LOG_STR("missing", DOCUMENT_EMBEDDER));
+    const uint64_t until_ns = clock_mono_ns(router->clock) + HUB_WAIT_NS;
+    wait.deadline_ns = until_ns < wait.deadline_ns ? until_ns : wait.deadline_ns;
+    const char *passed = NULL;
+    for (enum rank rank = wanted_rank(router->registry, asked); rank < RANK_SMALL; rank++) {
+        const char *obstacle = find_obstacle(router, rank, wait);
+        if (obstacle == NULL) {
+            *out = (struct embedder_choice){ slice_from_str(ranked[rank]), passed };
+            return SHOAL_OK;
+        }
+        passed = obstacle;
     }
+    log_info("a new collection gets the small embedder", LOG_STR("missing", DOCUMENT_EMBEDDER));
     return SHOAL_OK;
 }
 
 struct slice document_embedder_for_words(struct model_router *router, const char *own)
 {
-    const struct slice small = SLICE_LIT(SMALL_EMBEDDER);
-    return strcmp(own, DOCUMENT_EMBEDDER) == 0 && is_at_workers(router, small)
-               ? small
-               : slice_from_str(own);
+    return slice_from_str(embedder_is_for_documents(own) && is_at_workers(router, SMALL_EMBEDDER)
+                              ? SMALL_EMBEDDER
+                              : own);
 }

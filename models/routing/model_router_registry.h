@@ -43,7 +43,8 @@ struct worker_registry {
     uint64_t secret;                 /* of the hashes of prompts */
     struct metric_gauge *running, *waiting;
     char document_embedder[MODEL_NAME_MAX + 1]; /* empty: the operator names none */
-    const char *embedder_absence;               /* why no embedder will ever come; may be NULL */
+    bool wants_fast_embedder;
+    const char *embedder_absence; /* why no embedder will ever come; may be NULL */
     struct mutex mutex;
     struct cond changed; /* A worker has registered, or none is expected any more. */
     /* guarded by mutex */

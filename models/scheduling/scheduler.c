@@ -182,7 +182,7 @@ static size_t find_offer(const struct scheduler_worker *w, const struct placemen
     for (size_t i = 0; i < w->report.models_len; i++) {
         const struct served_model *m = &w->report.models[i];
         /* A pin that keeps the default embedder from this worker must not change its vectors. */
-        if (has_default && request->model.len == 0 && strcmp(m->name, DOCUMENT_EMBEDDER) == 0) {
+        if (has_default && request->model.len == 0 && embedder_is_for_documents(m->name)) {
             continue;
         }
         has_default = has_default || m->kind == MODEL_EMBEDDER;

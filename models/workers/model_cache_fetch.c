@@ -183,12 +183,12 @@ static int step_of(const struct listed_model *file)
                                  [MODEL_ENTAILMENT] = 4,
                                  [MODEL_GENERATOR] = 6 };
     if (best_embedder_of_name(file->name) != NULL) {
-        return -1; /* It is missing only if new documents are to get it. */
+        return -1; /* It is due only if documents are to get it. */
     }
-    if (strcmp(file->name, SMALL_EMBEDDER) == 0) {
-        return 5; /* No question needs it. A request for it moves it to the front. */
-    }
-    return strcmp(file->name, DOCUMENT_EMBEDDER) == 0 ? 0 : steps[file->kind];
+    /* Most questions need neither of these. A request for one moves it to the front. */
+    return strcmp(file->name, SMALL_EMBEDDER) == 0 || strcmp(file->name, DOCUMENT_EMBEDDER) == 0
+               ? 5
+               : steps[file->kind];
 }
 
 /* One that has failed comes after those that have not been tried. */

@@ -45,10 +45,18 @@ static struct model_memory memory_of(const struct choice *c, const struct listed
                     : (struct model_memory){ .bytes = UNKNOWN_BYTES };
 }
 
+static void leave_out(struct choice *c, size_t i)
+{
+    struct listed_model *model = &c->models->files[i];
+    memcpy(c->fit->left_out[c->fit->len++], model->name, sizeof(model->name));
+    c->models->len--;
+    memmove(model, model + 1, (c->models->len - i) * sizeof(*model));
+}
+
 /* Gives the model its memory, or else takes it off the list. Returns whether it stays. */
 static bool admit(struct choice *c, size_t i, bool must_stay)
 {
-    struct listed_model *model = &c->models->files[i];
+    const struct listed_model *model = &c->models->files[i];
     const struct model_memory memory = memory_of(c, model);
     const bool is_generator = model->kind == MODEL_GENERATOR;
     const uint64_t needed = memory.bytes +
@@ -65,9 +73,7 @@ static bool admit(struct choice *c, size_t i, bool must_stay)
         c->of_generator = is_generator ? memory : c->of_generator;
         return true;
     }
-    memcpy(c->fit->left_out[c->fit->len++], model->name, sizeof(model->name));
-    c->models->len--;
-    memmove(model, model + 1, (c->models->len - i) * sizeof(*model));
+    leave_out(c, i);
     return false;
 }
 
@@ -84,6 +90,28 @@ static size_t admit_next(struct choice *c, enum model_kind kind, size_t from, bo
         }
     }
     return i;
+}
+
+/* Collections depend on the large one, so it stays or goes by the budget alone, and not by what
+ * other models happen to be there. */
+static void admit_document_embedders(struct choice *c)
+{
+    const struct listed_model *first = store_find(c->models, MODEL_EMBEDDER, slice_make(NULL, 0));
+    const struct listed_model *fast = store_find_name(c->models, DOCUMENT_EMBEDDER);
+    if (fast != NULL && fast != first) {
+        (void)admit(c, (size_t)(fast - c->models->files), false);
+    }
+    const struct listed_model *large = store_find_name(c->models, LARGE_EMBEDDER);
+    if (large == NULL || large == first) {
+        return;
+    }
+    if (c->config->budget_bytes >= LARGE_EMBEDDER_MEMORY_MIN ||
+        c->config->is_large_embedder_named) {
+        (void)admit(c, (size_t)(large - c->models->files), true);
+    } else {
+        log_warn("a model is left out for lack of memory", LOG_STR("model", large->name));
+        leave_out(c, (size_t)(large - c->models->files));
+    }
 }
 
 static void bound_generator(const struct choice *c)
@@ -126,10 +154,7 @@ void model_fit_choose(const struct model_fit_config *config, struct models *mode
     (void)admit_next(&c, MODEL_RERANKER, 0, false);
     (void)admit_next(&c, MODEL_READER, 0, false);
     (void)admit_next(&c, MODEL_ENTAILMENT, 0, false);
-    const struct listed_model *second = store_find_name(models, DOCUMENT_EMBEDDER);
-    if (second != NULL && second != store_find(models, MODEL_EMBEDDER, slice_make(NULL, 0))) {
-        (void)admit(&c, (size_t)(second - models->files), false);
-    }
+    admit_document_embedders(&c);
     if (!config->is_generator_named) {
         (void)admit_next(&c, MODEL_GENERATOR, 0, false);
     }

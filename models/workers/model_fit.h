@@ -1,11 +1,11 @@
 /* Model fit: chooses the models that a worker can have in a small machine's memory.
  *
- * Only the models that are loaded without being named count: the first of each kind, and further
- * rerankers. They get memory in the order of their worth to an answer: embedder, reranker, reader,
- * entailment, language model, further rerankers. Where one does not fit, the next of its kind is
- * tried. The first embedder always stays, since collections depend on it, and so does a language
- * model that the operator has named. The remaining memory bounds the language model's context, and
- * then its prompt cache.
+ * Only the models that are loaded without being named count: the first of each kind, the embedders
+ * of documents, and further rerankers. They get memory in the order of their worth to an answer:
+ * embedder, reranker, reader, entailment, embedders of documents, language model, further
+ * rerankers. Where one does not fit, the next of its kind is tried. The first embedder always
+ * stays, since collections depend on it, and so does a model that the operator has named. The
+ * remaining memory bounds the language model's context, and then its prompt cache.
  *
  * Threads: any; at the start. */
 #ifndef SHOAL_MODELS_WORKERS_MODEL_FIT_H
@@ -23,6 +23,7 @@ struct model_fit_config {
     bool is_generator_named; /* The first language model was asked for. */
     struct model_memory (*memory_of)(const char *path);
     struct model_memory of_missing_generator; /* the first, if it has no file; zero: not known */
+    bool is_large_embedder_named;             /* as the embedder of documents */
 };
 
 /* What was left out. Starts zeroed. */

@@ -75,11 +75,13 @@ static enum shoal_err read_own(struct models *out, struct errbuf *why)
 static void order_embedders(struct models *m)
 {
     const struct listed_model *small = store_find_name(m, SMALL_EMBEDDER);
-    const struct listed_model *other = store_find_name(m, DOCUMENT_EMBEDDER);
-    if (small != NULL && other != NULL && other < small) {
-        const struct listed_model moved = *other;
-        m->files[other - m->files] = *small;
-        m->files[small - m->files] = moved;
+    for (struct listed_model *f = m->files; small != NULL && f < small; f++) {
+        if (embedder_is_for_documents(f->name)) {
+            const struct listed_model moved = *f;
+            *f = *small;
+            m->files[small - m->files] = moved;
+            return;
+        }
     }
 }
 

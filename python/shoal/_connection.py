@@ -311,6 +311,9 @@ class Connection:
             return {}
         with self as handle:
             status = _status(handle)
-        missing = _download.missing_models(status)
-        engine.has_models = bool(status.get("models")) and not missing
+        models = status.get("models", ())
+        # An answer tells of its own embedder, and needs no other.
+        others = [model for model in models if model["kind"] != "embedder"]
+        missing = _download.missing_models({"models": others})
+        engine.has_models = bool(models) and not missing
         return missing

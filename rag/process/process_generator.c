@@ -1,7 +1,9 @@
 /* The generator role: as this whole process, or as a child of a server. */
 #include "base/log.h"
 #include "base/rand.h"
+#include "models/best_embedder.h"
 #include "models/default_writer.h"
+#include "models/embedder_names.h"
 #include "models/workers/model_worker.h"
 #include "rag/process/rag_process.h"
 #include "rag/process/worker_child.h"
@@ -20,6 +22,13 @@ static bool wants_default_writer(const struct config *c)
     return strcmp(config_string(c, "writer"), "on") == 0 && config_string(c, "model") == NULL &&
            config_string(c, "models") == NULL && config_string(c, "model-keys") == NULL &&
            (given_bytes > 0 ? given_bytes : model_fit_budget()) >= DEFAULT_WRITER_MEMORY_MIN;
+}
+
+static bool names_large_embedder(const struct config *c)
+{
+    const char *given = config_string(c, "document-embedder");
+    const struct best_embedder *best = best_embedder_of_word(given);
+    return slice_is(slice_from_str(best != NULL ? best->name : given), LARGE_EMBEDDER);
 }
 
 enum shoal_err process_open_generator(struct process *p, struct errbuf *why)
@@ -63,6 +72,7 @@ enum shoal_err process_open_generator(struct process *p, struct errbuf *why)
             .budget_bytes = model_fit_budget(),
             .is_generator_named = config_string(o->config, "model") != NULL,
             .of_missing_generator = has_writer ? DEFAULT_WRITER_MEMORY : (struct model_memory){ 0 },
+            .is_large_embedder_named = names_large_embedder(o->config),
             .memory_of = model_memory_of
         };
         model_fit_choose(&fit, &r->models, &config.generator, &r->fit);

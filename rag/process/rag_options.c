@@ -114,8 +114,8 @@ static const struct config_option models[] = {
       .kind = CONFIG_STRING,
       .value = "MODEL",
       .section = "Models",
-      .help = "The embedder of new collections of documents that name none. The values best, for "
-              "English, and best-multilingual stand for larger models, which are fetched." },
+      .help = "The embedder of new collections of documents that name none. fast: Granite's 97m in "
+              "place of its 311m; best: a large one for English; best-multilingual: always 311m." },
     { .key = "heading-titles",
       .kind = CONFIG_BOOL,
       .fallback = "false",

@@ -43,7 +43,7 @@ static enum shoal_err set_up_router(const struct options *o, struct rag_process 
 {
     const struct config *c = o->config;
     struct model_router *router = r->engine.parts.router;
-    document_embedder_set(router, config_string(c, "document-embedder"));
+    const char *embedder = config_string(c, "document-embedder");
     /* No worker joins the process of a user's folders, so it has only what it starts with. */
     if (supervisor_has_users_lock() && rag_options_providers(o) == NULL &&
         store_find(&r->models, MODEL_EMBEDDER, SLICE_LIT("")) == NULL) {
@@ -52,7 +52,12 @@ static enum shoal_err set_up_router(const struct options *o, struct rag_process 
                                          ? "SHOALD_MODELS names no embedding model"
                                          : "no embedding model is installed; `make` or the package "
                                            "shoal-models adds one, then run `shoal folders stop`");
+        /* The worker that comes later would leave the large embedder out. */
+        if (embedder == NULL && model_fit_budget() < LARGE_EMBEDDER_MEMORY_MIN) {
+            embedder = FAST_EMBEDDER_WORD;
+        }
     }
+    document_embedder_set(router, embedder);
     const struct model_scheduling scheduling = { config_string(c, "scheduler"),
                                                  config_string(c, "pin"),
                                                  config_u64(c, "worker-wait"), &r->model_keys };

@@ -18,10 +18,11 @@ import pytest
 gc.set_threshold(100_000)
 # Before the tests are read, which draw from it.
 SEED = os.environ.setdefault("SHOAL_TEST_SEED", "1")
-# No test fetches the default language model. An earlier release would refuse the variable, so
-# beside one, Shoald.start gives it to this build alone.
+# No test fetches the default language model, and few need the large embedder. An earlier release
+# would refuse these settings, so beside one, Shoald.start gives them to this build alone.
 if "SHOAL_EARLIER_SHOALD" not in os.environ:
     os.environ.setdefault("SHOALD_WRITER", "off")
+    os.environ.setdefault("SHOALD_DOCUMENT_EMBEDDER", "fast")
 
 
 def pytest_terminal_summary(terminalreporter):

@@ -40,7 +40,7 @@ class Home:
         self.path = folder
         self.python = folder / "venv/bin/python"
         self.env = {"HOME": str(folder), "PATH": f"{self.python.parent}:/usr/bin:/bin",
-                    "SHOALD_EXIT_AFTER": "1ms"}
+                    "SHOALD_EXIT_AFTER": "1ms", "SHOALD_DOCUMENT_EMBEDDER": "fast"}
         if MODELS.is_dir():  # else they are fetched, as a new user's are
             self.env["SHOALD_MODELS"] = str(MODELS)
         run(sys.executable, "-m", "venv", "--without-pip", folder / "venv")

@@ -22,6 +22,7 @@ READY_SECONDS = 60
 PORT_TAKEN = "in use by another process; stop it, or choose another "  # address, or port
 ALL_ROLES = "gateway,node,catalog,generator"
 SMALL_EMBEDDER, DOCUMENT_EMBEDDER = "all-minilm-l6-v2", "granite-embedding-97m-multilingual-r2"
+LARGE_EMBEDDER = "granite-embedding-311m-multilingual-r2"  # conftest.py switches it off
 # These options are for tests that embed much text and judge no quality. They halve the time.
 QUICK_VECTORS = ["--document-embedder", SMALL_EMBEDDER]
 # How much longer everything may take than without a sanitizer; tests/CMakeLists.txt sets it.
@@ -70,12 +71,14 @@ def acting(key, **names):
     return f"shoal_for:{urllib.parse.urlencode(names, doseq=True)}:{key}"
 
 
-def link_models(folder, kinds, with_document_embedder=False):
+def link_models(folder, kinds, with_document_embedder=False, with_large_embedder=False):
     """Makes the folder a store with the default models of these kinds, and returns it. A test
     without a reranker judges no quality, so it gets only the small embedder unless it asks."""
     listed = [m for m in json.loads((MODELS / "models.json").read_text()) if m["kind"] in kinds]
     if "reranker" not in kinds and not with_document_embedder:
         listed = [m for m in listed if m["name"] != DOCUMENT_EMBEDDER]
+    if not with_large_embedder:
+        listed = [m for m in listed if m["name"] != LARGE_EMBEDDER]
     folder.mkdir(parents=True)
     (folder / "models.json").write_text(json.dumps(listed))
     for model in listed:
@@ -148,7 +151,7 @@ class Shoald:
         self.started = time.monotonic()
         env = self.env
         if os.environ.get("SHOAL_EARLIER_SHOALD") not in (None, str(self.command[0])):
-            env = {"SHOALD_WRITER": "off", **env}
+            env = {"SHOALD_WRITER": "off", "SHOALD_DOCUMENT_EMBEDDER": "fast", **env}
         self.process = subprocess.Popen(self.command, stdout=subprocess.PIPE, stderr=self.log,
                                         text=True, env=env, stdin=self.stdin)
         if wait:

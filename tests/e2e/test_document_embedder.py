@@ -1,4 +1,5 @@
-"""New collections of documents get another embedder than the default, of the same dimension."""
+"""With `--document-embedder fast`, new collections of documents get another embedder than the
+default, of the same dimension."""
 
 import json
 

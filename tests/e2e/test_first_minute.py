@@ -10,9 +10,14 @@ from hub import Hub, tiny_bert, tiny_encoder, tiny_llama, tiny_roberta
 from shoald import ALL_ROLES, MODELS, Shoald, link_models, until
 
 PACKAGED = json.loads((Path(__file__).parents[2] / "python/models.json").read_text())
-SMALL, DOCUMENTS, READER, RERANKER, _, MULTILINGUAL = (model["name"] for model in PACKAGED)
+SMALL, FAST, DOCUMENTS, READER, RERANKER, _, MULTILINGUAL = (m["name"] for m in PACKAGED)
 NOTES = "/v1/collections/notes"
 HEAD = {"pooler.dense": [64, 64], "classifier": [1, 64]}
+
+
+@pytest.fixture(autouse=True)
+def default_embedder(monkeypatch):
+    monkeypatch.delenv("SHOALD_DOCUMENT_EMBEDDER")
 
 
 def tiny_models():
@@ -20,6 +25,7 @@ def tiny_models():
     return {
         "a/chat": tiny_llama(),
         f"a/{SMALL}": tiny_bert(),
+        f"a/{FAST}": tiny_bert(),
         f"a/{DOCUMENTS}": tiny_bert(),
         f"a/{READER}": tiny_roberta(),
         f"a/{RERANKER}": reranker,
@@ -72,17 +78,28 @@ def test_words_are_found_on_a_machine_that_can_fetch_nothing(tmp_path):
 
 def test_models_come_as_a_question_needs_them_and_not_for_other_languages(tmp_path):
     with Hub(tiny_models()) as hub, new_machine(tmp_path, hub) as server:
-        assert fetched_in_the_end(server, hub) == [DOCUMENTS, RERANKER, READER, SMALL, "chat"]
+        until(hub.weights_asked.is_set, [server])
+        store(server, "The harbour opens at six.")
+        order = [RERANKER, DOCUMENTS, READER, SMALL, FAST, "chat"]
+        assert fetched_in_the_end(server, hub) == order
         assert models(server)[MULTILINGUAL]["on_demand"]
         request = {"model": MULTILINGUAL, "query": "a", "documents": ["b"]}
         until(lambda: server.call("POST", "/v1/rerank", request)[0] == 200, [server])
 
 
+def test_the_large_embedder_is_not_fetched_unless_a_collection_gets_it(tmp_path):
+    with Hub(tiny_models()) as hub, new_machine(tmp_path, hub) as server:
+        until(hub.weights_asked.is_set, [server])
+        server.ok("PUT", NOTES, {"embedder": "fast"})
+        assert fetched_in_the_end(server, hub) == [RERANKER, FAST, READER, SMALL, "chat"]
+
+
 def test_another_language_has_its_model_fetched_next(tmp_path):
     with Hub(tiny_models()) as hub, new_machine(tmp_path, hub) as server:
+        until(hub.weights_asked.is_set, [server])
         store(server, "Le port est ouvert à six heures.", "Le port est fermé pour les fêtes.")
         assert search(server, "Quand est-ce que le port est ouvert ?")["passages"]
-        assert fetched_in_the_end(server, hub)[:2] == [DOCUMENTS, MULTILINGUAL]
+        assert fetched_in_the_end(server, hub)[:3] == [RERANKER, DOCUMENTS, MULTILINGUAL]
 
 
 def niceness_of_embedding(server):

@@ -195,4 +195,4 @@ def test_make_ask_waits_only_for_the_three_models_of_an_english_answer(tmp_path)
     sizes = dict(re.findall(r"^\| (\S+) \|.* (\d+) MB \|$", (ROOT / "docs/models.md").read_text(),
                             re.MULTILINE))
     assert len(wanted.split()) == 3
-    assert sum(int(sizes[name.partition("/")[2]]) for name in wanted.split()) < 700
+    assert sum(int(sizes[name.partition("/")[2]]) for name in wanted.split()) < 1100

@@ -6,7 +6,7 @@ import pathlib
 import re
 
 from python_package import ROOT, run
-from shoald import ALL_ROLES, BIN, MODELS, Shoald, until
+from shoald import ALL_ROLES, BIN, LARGE_EMBEDDER, MODELS, Shoald, until
 
 LIMIT = 1_000_000_000
 IN_GROUP = f"""mount -t tmpfs none /sys/fs/cgroup && mkdir /sys/fs/cgroup/memory &&
@@ -27,7 +27,7 @@ def test_with_a_gigabyte_it_chooses_models_and_answers(tmp_path):
         until(lambda: server.times_logged("model loaded") >= 4, [server])
         names = {model["name"] for model in server.ok("GET", "/v1/status")["models"]}
         listed = {model["name"] for model in json.loads((MODELS / "models.json").read_text())}
-        assert listed - names == {"smollm2-360m-instruct"}
+        assert listed - names == {"smollm2-360m-instruct", LARGE_EMBEDDER}
         assert re.search(r"left out for lack of memory.*smollm2", server.tail())
         shoal = [BIN / "shoal", "--url", f"http://{server.http}"]
         run(*shoal, "ingest", "docs", ROOT / "docs/packages.md", ROOT / "docs/models.md",

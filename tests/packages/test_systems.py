@@ -53,7 +53,7 @@ def with_files(root, folder, wheel):
     for name, text in NOTES.items():
         system.write(f"/srv/notes/{name}", text.encode())
     system.write("/srv/notes/lease.pdf", scans.letter_with_scan())
-    # Of the default models only the embedders are fetched, which are a fifth of them.
+    # Of the default models only the embedders are fetched.
     listed = json.loads((ROOT / "python/models.json").read_text())
     system.write("/srv/list/models.json",
                  json.dumps([model for model in listed if model["kind"] == "embedder"]).encode())

@@ -1,7 +1,6 @@
 /* The route that creates a collection for documents, whose settings are in Qdrant's dialect. */
 #include "base/log.h"
 #include "base/scope.h"
-#include "models/best_embedder.h"
 #include "models/routing/document_embedder.h"
 #include "rag/front/routes.h"
 #include "rag/parts.h"
@@ -13,6 +12,22 @@
 #include "server/gateway/gateway_config.h"
 #include "server/service/call_zones.h"
 #include "server/service/points/collection_copy.h"
+
+/* Returns whether the model's fingerprint is known without asking it. */
+static bool recall_fingerprint(const struct served_model *model, struct embedder_fingerprint *out)
+{
+    const char *known = document_embedder_fingerprint(model->name);
+    (void)slice_put(out->text, sizeof(out->text), 0, slice_from_str(known));
+    return known != NULL;
+}
+
+static enum shoal_err warn_of_stand_in(struct call *call, const char *obstacle)
+{
+    log_warn("a new collection gets the fast embedder, since the large one is lacking",
+             LOG_STR("model", LARGE_EMBEDDER), LOG_STR("it", obstacle));
+    return call_warn(call, "the embedder is " DOCUMENT_EMBEDDER ", since " LARGE_EMBEDDER " %s",
+                     obstacle);
+}
 
 /* A worker may still be fetching or unable to load its embedder. That has never kept a collection
  * from being made, so such a one goes without a fingerprint, unless that is known. */
@@ -28,31 +43,25 @@ static enum shoal_err find_embedder(struct call *call, struct json_value body, s
     }
     struct model_router *router = model_router_for(gateway_model_router(call->gateway), &call->ctx,
                                                    &future);
-    if (name.len == 0 && document_embedder_describe_absent(router, model)) {
-        *out = (struct embedder_fingerprint){ DOCUMENT_EMBEDDER_FINGERPRINT };
+    if (document_embedder_describe_absent(router, name, model)) {
+        (void)recall_fingerprint(model, out);
         return SHOAL_OK;
     }
     const uint64_t now_ns = clock_mono_ns(call->ctx.clock);
     const uint64_t left_ns = now_ns < call->ctx.deadline_ns ? call->ctx.deadline_ns - now_ns : 0;
     const struct model_wait wait = { now_ns + left_ns / 2, call->ctx.flow };
-    if (name.len == 0) {
-        TRY(document_embedder_choose(router, wait.deadline_ns, &name, &call->why));
-    }
-    const enum shoal_err rc = model_router_fingerprint(router, name, wait, model, out, &call->why);
+    struct embedder_choice choice;
+    TRY(document_embedder_choose(router, name, wait, &choice, &call->why));
+    TRY(choice.obstacle != NULL ? warn_of_stand_in(call, choice.obstacle) : SHOAL_OK);
+    const enum shoal_err rc = model_router_fingerprint(router, choice.name, wait, model, out,
+                                                       &call->why);
     if (rc == SHOAL_OK || model->name[0] == '\0' || model->provider[0] != '\0') {
         return rc;
     }
-    const struct best_embedder *best = best_embedder_of_name(model->name);
-    if (best != NULL || strcmp(model->name, DOCUMENT_EMBEDDER) == 0) {
-        (void)slice_put(
-            out->text, sizeof(out->text), 0,
-            slice_from_str(best != NULL ? best->fingerprint : DOCUMENT_EMBEDDER_FINGERPRINT));
-        err_clear(&call->why);
-        return SHOAL_OK;
+    if (!recall_fingerprint(model, out)) {
+        log_warn("a new collection gets no fingerprint of its embedder", LOG_ERR(rc, &call->why));
     }
-    log_warn("a new collection gets no fingerprint of its embedder", LOG_ERR(rc, &call->why));
     err_clear(&call->why);
-    out->text[0] = '\0';
     return SHOAL_OK;
 }
 

@@ -89,6 +89,26 @@ static void test_the_embedder_of_documents_is_counted(void **state)
     assert_true(models.len == 3 && model_fit_leaves_out(&fit, DOCUMENT_EMBEDDER));
 }
 
+static bool keeps_large_embedder(uint64_t budget, bool is_named)
+{
+    const struct model_fit_config config = { budget, .memory_of = memory_of,
+                                             .is_large_embedder_named = is_named };
+    (void)choose(budget, false, 0);
+    models.files[models.len++] = (struct listed_model){ .name = LARGE_EMBEDDER,
+                                                        .kind = MODEL_EMBEDDER };
+    model_fit_choose(&config, &models, &generator, &fit);
+    return !model_fit_leaves_out(&fit, LARGE_EMBEDDER);
+}
+
+/* It has no file yet, so its size cannot decide. */
+static void test_a_small_machine_has_the_large_embedder_only_by_name(void **state)
+{
+    (void)state;
+    assert_true(keeps_large_embedder(LARGE_EMBEDDER_MEMORY_MIN, false));
+    assert_false(keeps_large_embedder(LARGE_EMBEDDER_MEMORY_MIN - 1, false));
+    assert_true(keeps_large_embedder(3500, true));
+}
+
 static void test_what_the_operator_has_set_stays(void **state)
 {
     (void)state;
@@ -116,6 +136,7 @@ int main(void)
         cmocka_unit_test(test_the_cache_shrinks_first_and_then_the_context),
         cmocka_unit_test(test_models_go_in_the_order_of_their_worth),
         cmocka_unit_test(test_the_embedder_of_documents_is_counted),
+        cmocka_unit_test(test_a_small_machine_has_the_large_embedder_only_by_name),
         cmocka_unit_test(test_what_the_operator_has_set_stays),
         cmocka_unit_test(test_a_real_file_tells_what_it_takes),
     };
