@@ -81,14 +81,14 @@ def test_a_question_waits_for_no_other_model_once_the_embedder_has_failed(tmp_pa
 @pytest.mark.skipif(not MODELS.is_dir(), reason="no models")
 def test_a_question_is_answered_while_the_later_models_are_held_back(tmp_path, program):
     fetched = {model["name"]: model for model in json.loads((MODELS / "models.json").read_text())}
-    small, *needed, judge, other_languages = json.loads(LISTED.read_text())
+    small, fast, *needed, judge, other_languages = json.loads(LISTED.read_text())
     listed = [fetched[model["name"]] for model in needed]
     (tmp_path / "models").mkdir()
     for model in listed:
         (tmp_path / "models" / model["file"]).symlink_to(MODELS / model["file"])
-    listed = [small, *listed, judge, other_languages]
+    listed = [small, fast, *listed, judge, other_languages]
     (tmp_path / "models/models.json").write_text(json.dumps(listed))
-    late = {model["source"].partition("@")[0]: tiny_bert() for model in (small, judge)}
+    late = {model["source"].partition("@")[0]: tiny_bert() for model in (small, fast, judge)}
     with Hub(late) as hub, shell_of(tmp_path, program, SHOALD_MODELS=str(tmp_path / "models"),
                                     HF_ENDPOINT=hub.url, HF_HUB_DOWNLOAD_TIMEOUT="3600") as shell:
         hub.weights_given.clear()
@@ -123,7 +123,7 @@ def test_no_directory_of_models_leaves_keyword_hits(tmp_path, program):
             return
         # The same index gets its vectors when the model has come.
         shell.piped("folders", "stop")
-        models = link_models(tmp_path / "models", ["embedder"], with_document_embedder=True)
+        models = link_models(tmp_path / "models", ["embedder"], with_large_embedder=True)
         shell.env |= {"SHOALD_MODELS": str(models), "SHOALD_MODEL_THREADS": "1"}
         found = shell.piped("--wait", "search", "./notes", "vessel guide")
         assert "Long boats" in found.text and "words" not in found.notes

@@ -21,29 +21,31 @@ enum fetch_state {
 };
 
 enum awaited {
-    AWAIT_ANSWER,   /* the embedder of documents, the reranker and the reader */
+    AWAIT_ANSWER,   /* the index's embedder, the reranker and the reader */
     AWAIT_ENCODERS, /* all but the language models */
     AWAIT_ALL
 };
 
-/* The embedder of documents comes before the model of entailment, so one behind it is another. */
-static bool may_follow_answer(struct json_value worker, struct json_value model)
+static bool is_embedder(struct json_value model)
 {
-    const char *judge = model_kind_word(MODEL_ENTAILMENT);
-    bool is_behind = false;
-    CLI_EACH (v, worker, "models") {
-        is_behind |= json_has_string(v, "kind", judge) && cli_text(v, "fetch", "").len > 0 &&
-                     !json_has_string(v, "fetch", PULL_WAITING);
-    }
-    return json_has_string(model, "kind", judge) ||
-           (is_behind && json_has_string(model, "kind", model_kind_word(MODEL_EMBEDDER)) &&
-            json_has_string(model, "fetch", PULL_WAITING));
+    return json_has_string(model, "kind", model_kind_word(MODEL_EMBEDDER));
+}
+
+static bool is_other_embedder(struct json_value model, struct slice own)
+{
+    return is_embedder(model) && own.len > 0 && !slice_equal(cli_text(model, "name", ""), own);
+}
+
+static bool may_follow_answer(struct json_value model, struct slice embedder)
+{
+    return json_has_string(model, "kind", model_kind_word(MODEL_ENTAILMENT)) ||
+           is_other_embedder(model, embedder);
 }
 
 /* Shows the model that is being fetched. The status would open the index of every folder, so their
- * server is asked for its one worker. */
+ * server is asked for its one worker. `embedder` is the index's, or empty if any may be needed. */
 static enum fetch_state show_fetch(const struct cli *cli, enum awaited awaited,
-                                   struct progress *progress)
+                                   struct slice embedder, struct progress *progress)
 {
     const bool with_generators = awaited == AWAIT_ALL;
     const bool is_folder = cli->folder != NULL;
@@ -63,12 +65,12 @@ static enum fetch_state show_fetch(const struct cli *cli, enum awaited awaited,
     CLI_EACH (v, worker, "models") {
         const struct slice name = cli_text(v, "name", "");
         const struct slice state = cli_text(v, "fetch", "");
-        lacks_embedder |= slice_is(state, PULL_GIVEN_UP) &&
-                          json_has_string(v, "kind", model_kind_word(MODEL_EMBEDDER));
+        lacks_embedder |= slice_is(state, PULL_GIVEN_UP) && is_embedder(v) &&
+                          !is_other_embedder(v, embedder);
         if (state.len == 0 || slice_is(state, PULL_GIVEN_UP)) {
             continue;
         }
-        if (awaited == AWAIT_ANSWER && may_follow_answer(worker, v)) {
+        if (awaited == AWAIT_ANSWER && may_follow_answer(v, embedder)) {
             found = found == FETCH_OVER ? FETCH_BEHIND : found;
         } else if (with_generators ||
                    !json_has_string(v, "kind", model_kind_word(MODEL_GENERATOR))) {
@@ -82,8 +84,8 @@ static enum fetch_state show_fetch(const struct cli *cli, enum awaited awaited,
         }
     }
     found = found == FETCH_TRYING && is_coming ? FETCH_UNDER_WAY : found;
-    /* The embedder is fetched first. If it fails, a question does not wait for each other model to
-     * fail too, since it gets keyword hits anyway. */
+    /* If the embedder fails, a question does not wait for each other model to fail too, since it
+     * gets keyword hits anyway. */
     return lacks_embedder && !with_generators ? FETCH_OVER : found;
 }
 
@@ -93,7 +95,7 @@ void cli_finish_fetch(const struct cli *cli)
     bool waited = false;
     (void)fflush(stdout);
     progress_begin(&progress, cli->clock);
-    while (show_fetch(cli, AWAIT_ALL, &progress) >= FETCH_TRYING) {
+    while (show_fetch(cli, AWAIT_ALL, SLICE_LIT(""), &progress) >= FETCH_TRYING) {
         waited = true;
         clock_pause_until(cli->clock, clock_mono_ns(cli->clock) + FETCH_LOOK_NS);
     }
@@ -111,9 +113,18 @@ int cli_await_writer(const struct cli *cli, bool (*is_canceled)(void *arg))
             return cli_fail(err_text(SHOAL_ECANCELED));
         }
         clock_pause_until(cli->clock, clock_mono_ns(cli->clock) + FETCH_LOOK_NS);
-    } while (show_fetch(cli, AWAIT_ALL, &progress) >= FETCH_TRYING);
+    } while (show_fetch(cli, AWAIT_ALL, SLICE_LIT(""), &progress) >= FETCH_TRYING);
     progress_erase();
     return CLI_OK;
+}
+
+/* The name lies in the reply, and is empty after a failure. */
+static struct slice find_embedder(const struct cli *cli, struct cli_reply *reply)
+{
+    return cli_fetch(CLI_ON(cli->session->admin, cli->session->collection),
+                     "GET /v1/collections/{collection}/embedder", NULL, reply, NULL) == SHOAL_OK
+               ? cli_text(reply->result, "embedder", "")
+               : SLICE_LIT("");
 }
 
 int cli_await_models(const struct cli *cli, const char *question, bool (*is_canceled)(void *arg),
@@ -126,12 +137,14 @@ int cli_await_models(const struct cli *cli, const char *question, bool (*is_canc
     const enum awaited awaited = with_generators    ? AWAIT_ALL
                                  : question == NULL ? AWAIT_ENCODERS
                                                     : AWAIT_ANSWER;
+    SCOPED(cli_reply_release) struct cli_reply index = { 0 };
+    const struct slice embedder = question != NULL ? find_embedder(cli, &index) : SLICE_LIT("");
     progress_begin(&progress, cli->clock);
     /* A server that has just begun lists its models a moment after it is ready. */
     const uint64_t listed_by_ns = clock_mono_ns(cli->clock) + LISTED_WAIT_NS;
     bool has_told = false;
     for (*has_waited = false;;) {
-        const enum fetch_state state = show_fetch(cli, awaited, &progress);
+        const enum fetch_state state = show_fetch(cli, awaited, embedder, &progress);
         const uint64_t now_ns = clock_mono_ns(cli->clock);
         if (state == FETCH_OVER || (state == FETCH_BEHIND && *has_waited) ||
             (state == FETCH_UNLISTED && now_ns >= listed_by_ns)) {
