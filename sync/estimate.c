@@ -35,8 +35,14 @@ void estimate_take(struct estimate *e, const char *path, uint64_t bytes, uint64_
     ending->left -= bytes < ending->left ? bytes : ending->left;
     ending->read += bytes;
     ending->text += text;
+    ending->takes++;
     e->read += bytes;
     e->text += text;
+}
+
+uint64_t estimate_takes(struct estimate *e, const char *path)
+{
+    return find(e, path)->takes;
 }
 
 uint64_t estimate_left(const struct estimate *e)

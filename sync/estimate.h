@@ -20,6 +20,7 @@ struct estimate {
         uint64_t left; /* bytes of files that are not read yet */
         uint64_t read; /* bytes of files, and what text was in them */
         uint64_t text;
+        uint64_t takes; /* calls of estimate_take */
     } endings[ESTIMATE_ENDINGS_MAX];
     size_t len;
     uint64_t read, text; /* of all */
@@ -29,6 +30,8 @@ struct estimate {
 void estimate_add(struct estimate *e, const char *path, uint64_t bytes);
 /* So many of its bytes are read, and gave so much text, which is embedded. */
 void estimate_take(struct estimate *e, const char *path, uint64_t bytes, uint64_t text);
+/* How often bytes of files with this ending were taken. */
+uint64_t estimate_takes(struct estimate *e, const char *path);
 /* Bytes of text that are still to come. */
 uint64_t estimate_left(const struct estimate *e);
 

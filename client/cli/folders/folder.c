@@ -7,8 +7,7 @@
 #include "base/thread.h"
 #include "client/cli/core/request.h"
 #include "client/cli/folders/folder_checks.h"
-#include "client/cli/folders/settings_file.h"
-#include "client/ingest/collection_store.h"
+#include "client/cli/folders/folder_collection.h"
 #include "extract/extract.h"
 
 #include <errno.h>
@@ -272,29 +271,11 @@ static void put_place(struct json_writer *w, const void *arg)
     json_end_array(w);
 }
 
-/* The server has refused to make a collection. The user may have named its embedder long ago. */
-static enum shoal_err name_embedder(enum shoal_err rc, struct errbuf *why)
-{
-    SCOPED(arena_release) struct arena arena = arena_make(SETTINGS_BYTES_MAX);
-    char **environment = NULL;
-    const char *name = settings_file_environment(&arena, &environment, NULL) == SHOAL_OK
-                           ? settings_find(environment, SLICE_LIT(SETTING_EMBEDDER_VARIABLE))
-                           : NULL;
-    if (name == NULL) {
-        return rc;
-    }
-    return err_prefix(why, rc, "no index can be made with the embedder %s, which %s", name,
-                      getenv(SETTING_EMBEDDER_VARIABLE) != NULL
-                          ? SETTING_EMBEDDER_VARIABLE " names"
-                          : "`shoal config set embedder` has set");
-}
-
 /* The server does nothing if it has the same source already. */
 static enum shoal_err put_source(const struct folder *f, struct errbuf *why)
 {
     static const char route[] = "PUT /v1/collections/{collection}" FOLDER_SOURCE;
     const struct folder_index *index = f->index;
-    const struct collection_store to = collection_store_of(f->shared.admin, index->name, NULL, 1);
     const struct cli *server = CLI_ON(f->shared.admin, index->name);
     size_t lenders_len = 0;
     while (lenders_len < FOLDER_LENDERS_MAX && index->lenders[lenders_len][0] != '\0') {
@@ -307,15 +288,12 @@ static enum shoal_err put_source(const struct folder *f, struct errbuf *why)
         KV_LIST("reuse_from", index->lenders, lenders_len, folder_name_type),
         KV("ocr", extract_ocr(config_string(f->cli->options, "ocr"))), KV_BOOL("originals", true),
         KV_BOOL("mirror", true), KV_BOOL("on_demand", true));
-    enum shoal_err rc = cli_fetch(server, route, body, NULL, why);
+    const enum shoal_err rc = cli_fetch(server, route, body, NULL, why);
     if (rc != SHOAL_ENOTFOUND) {
         return rc;
     }
-    rc = to.store.create(&to.store, why);
-    if (rc != SHOAL_OK && rc != SHOAL_EEXISTS) {
-        return name_embedder(rc, why);
-    }
     err_clear(why);
+    TRY(folder_collection_create(f->shared.admin, index, f->cli->clock, why));
     return cli_fetch(server, route, body, NULL, why);
 }
 
