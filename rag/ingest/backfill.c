@@ -124,14 +124,15 @@ static enum shoal_err add_collection(struct backfill_round *r, const struct cata
 
 /* It needs no turn, since the writes are guarded. A candidate that stays without a vector is still
  * found by its words, and the pass of its ticket tells why. */
-static void serve_question(struct backfill *f, const struct backlog_question *q)
+static void embed_candidates(struct backfill *f, const char *collection, const struct point_id *ids,
+                             size_t len)
 {
     struct backfill_round r = { .backfill = f, .gateway = f->gateway };
     const struct filter *only = NULL;
     struct errbuf why = { 0 };
     arena_init(&r.arena, ROUND_ARENA_MAX);
-    enum shoal_err rc = filter_has_id(q->ids, q->len, &r.arena, &only);
-    rc = rc == SHOAL_OK ? add_tickets(&r, q->collection, only, &why) : rc;
+    enum shoal_err rc = filter_has_id(ids, len, &r.arena, &only);
+    rc = rc == SHOAL_OK ? add_tickets(&r, collection, only, &why) : rc;
     if (rc != SHOAL_OK) {
         log_debug("a question's candidates were not embedded", LOG_ERR(rc, &why));
     }
@@ -142,6 +143,16 @@ static void serve_question(struct backfill *f, const struct backlog_question *q)
         }
     }
     arena_release(&r.arena);
+}
+
+/* The question may not wait for all its candidates, so the best ones are written first. */
+static void serve_question(struct backfill *f, const struct backlog_question *q)
+{
+    for (size_t at = 0; at < q->len; at += FIRST_PAGE_LEN) {
+        const size_t left = q->len - at;
+        embed_candidates(f, q->collection, q->ids + at,
+                         left < FIRST_PAGE_LEN ? left : FIRST_PAGE_LEN);
+    }
 }
 
 /* Serves the questions that wait, and those that come until requests have ended or the time is

@@ -214,6 +214,19 @@ def test_the_candidates_of_a_question_are_embedded_next_and_once(server, provide
     assert embedded(provider) == {text_of(i): 1 for i in range(60)}
 
 
+def test_the_best_candidates_do_not_wait_for_the_others(server, provider):
+    has_come, may_go = hold_once(provider, MODEL, "lies near")
+    notes = at_home(server, "ranked", range(60))
+    until(has_come.is_set)
+    late = next(i for i in range(60) if text_of(i) not in embedded(provider))
+    body = {"text": f"lies thing{late}x", "rerank": False}
+    server.ok("POST", notes.path + "/search?timeout=6", body)
+    may_go.set()
+    notes.drain()
+    calls = [b["input"] for b in provider.sent("embeddings") if "lies near" in str(b)]
+    assert text_of(late) in calls[1] and len(calls[1]) <= 8
+
+
 def test_a_vector_follows_a_text_that_is_renamed_while_it_is_embedded(server, provider):
     has_come, may_go = hold_once(provider, MODEL, "lies near")
     notes = at_home(server, "moving", [1])
