@@ -92,6 +92,16 @@ static size_t admit_next(struct choice *c, enum model_kind kind, size_t from, bo
     return i;
 }
 
+/* Those behind the first of a kind are for other languages. */
+static void admit_others(struct choice *c, enum model_kind kind)
+{
+    const struct listed_model *first = store_find(c->models, kind, slice_make(NULL, 0));
+    size_t next = first == NULL ? c->models->len : (size_t)(first - c->models->files) + 1;
+    while (next < c->models->len) {
+        next = admit_next(c, kind, next, false);
+    }
+}
+
 /* Collections depend on the large one, so it stays or goes by the budget alone, and not by what
  * other models happen to be there. */
 static void admit_document_embedders(struct choice *c)
@@ -158,11 +168,8 @@ void model_fit_choose(const struct model_fit_config *config, struct models *mode
     if (!config->is_generator_named) {
         (void)admit_next(&c, MODEL_GENERATOR, 0, false);
     }
-    const struct listed_model *first = store_find(models, MODEL_RERANKER, slice_make(NULL, 0));
-    size_t next = first == NULL ? models->len : (size_t)(first - models->files) + 1;
-    while (next < models->len) {
-        next = admit_next(&c, MODEL_RERANKER, next, false);
-    }
+    admit_others(&c, MODEL_RERANKER);
+    admit_others(&c, MODEL_ENTAILMENT);
     bound_generator(&c);
 }
 

@@ -181,7 +181,6 @@ void judge_init(struct judge *c, struct answer_run *run, struct errbuf *why)
     c->is_yes_no = !run->has_several &&
                    answer_kind_of(run->question, &asking) == ANSWER_KIND_YES_NO;
     run->lacks_some = run->has_left_out = false;
-    run->check_note.len = 0;
     run->is_held = answer_draft_answers(&run->draft);
     buf_init(&c->written, ANSWER_BYTES_MAX);
 }

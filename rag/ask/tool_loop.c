@@ -15,8 +15,9 @@
 #define CONTEXT_UNKNOWN 16384
 #define CONTEXT_FOR_TOOLS_MIN 4096
 #define ANSWER_TOKENS_DEFAULT 2048
-#define PORTION_MIN 900 /* Three chunks are read, however slow the machine is. */
-#define PASS_TOKENS 500 /* These are about three chunks. */
+#define PORTION_MIN 900           /* So much may be read, however slow the machine is. */
+#define FEW_TOKENS 500            /* These are about three chunks. */
+#define CONTEXT_TOKENS_SHOWN 1000 /* if those bring no answer */
 #define RESULT_TOKENS_MIN 256
 #define MESSAGE_TOKENS 24   /* that a chat template adds */
 #define HIT_TOKENS 500      /* A default limit leaves each hit so many, */
@@ -192,13 +193,6 @@ static enum shoal_err add_draft(struct tool_loop *l)
     return sources_add_text(&l->sources, p, d->confidence < calibration.fitted.verified_min);
 }
 
-static enum shoal_err add_sources(struct tool_loop *l, uint64_t wide_tokens)
-{
-    const bool is_first = l->sources.context.passages.len == 0;
-    TRY(sources_add_hits(&l->sources, l->hits->list, l->hits->len, wide_tokens));
-    return is_first ? add_draft(l) : SHOAL_OK;
-}
-
 /* Gives the request its other form. The last message begins with so many bytes of sources. */
 static enum shoal_err offer_documents(struct tool_loop *l, size_t sources_len)
 {
@@ -223,36 +217,9 @@ static enum shoal_err offer_documents(struct tool_loop *l, size_t sources_len)
     return buf_keep(&text, arena, &messages[len - 1].content);
 }
 
-/* Appends the message with the hits that are not read yet, as far as `tokens` go. */
-static enum shoal_err append_question(struct tool_loop *l, uint64_t tokens, uint64_t wide_tokens)
-{
-    struct answer_run *a = l->run;
-    struct context_text *s = &l->sources.context;
-    const size_t known = s->passages.len;
-    SCOPED(buf_release) struct buf text = buf_make(GENERATOR_PROMPT_BYTES_MAX);
-    s->out = &text;
-    s->tokens_max = tokens;
-    s->left_out = 0;
-    const enum shoal_err rc = add_sources(l, wide_tokens);
-    s->out = NULL;
-    if (rc != SHOAL_OK || s->passages.len == known) {
-        return rc;
-    }
-    const enum prompt_form form = a->has_several ? PROMPT_SEVERAL : PROMPT_ONE;
-    const size_t sources_len = text.len;
-    prompt_put_question(a->request->question, a->message.is_free ? PROMPT_FREE : form, &text);
-    TRY(append_text(l, (struct chat_message){ .role = SLICE_LIT("user") }, &text));
-    (void)answer__trace(
-        a, ANSWER_STEP_RETRIEVE,
-        "%zu hits became %zu passages, and %zu found no room; the prompt has about %" PRIu64
-        " of %" PRIu64 " tokens",
-        l->hits->len, s->passages.len - known, s->left_out, l->tokens, l->context);
-    return !l->is_trusted && !a->message.is_free ? offer_documents(l, sources_len) : SHOAL_OK;
-}
-
-/* A small model errs less among few passages, and answers sooner. So its first pass has only the
- * best ones, unless the request or the message wants more than one answer. */
-static uint64_t first_pass_tokens(const struct tool_loop *l, uint64_t portion)
+/* A small model errs less among few passages, and answers sooner. So it reads only the best ones,
+ * unless the message wants more than one answer. */
+static uint64_t tokens_to_read(const struct tool_loop *l, uint64_t portion)
 {
     const struct answer_run *a = l->run;
     if (l->is_trusted || a->request->effort != ASK_EFFORT_AUTO || a->has_several ||
@@ -260,11 +227,11 @@ static uint64_t first_pass_tokens(const struct tool_loop *l, uint64_t portion)
         return portion;
     }
     const uint64_t best = prompt_count_tokens(l->hits->list[0].text);
-    return min_u64(portion, max_u64(PASS_TOKENS, best + RESULT_TOKENS_MIN));
+    return min_u64(portion, max_u64(FEW_TOKENS, best + RESULT_TOKENS_MIN));
 }
 
 /* A limit that the request gives counts for more than the time that reading takes. */
-static enum shoal_err append_first_question(struct tool_loop *l, uint64_t room)
+static enum shoal_err append_question(struct tool_loop *l, uint64_t room)
 {
     struct answer_run *a = l->run;
     const struct ask_request *r = a->request;
@@ -273,18 +240,30 @@ static enum shoal_err append_first_question(struct tool_loop *l, uint64_t room)
     const size_t usual = l->is_trusted ? max_u64(r->limit, portion / HIT_TOKENS)
                                        : CONTEXT_HITS_FIRST;
     const size_t wanted = r->has_limit ? r->limit : min_u64(usual, HITS_DEFAULT_MAX);
-    l->hits = arena_alloc(a->ctx->arena, sizeof(*l->hits));
-    TRY_ALLOC(l->hits);
-    TRY(find_hits(a, wanted, l->hits, s->why));
-    s->passages = *l->hits;
+    struct passages *hits = l->hits = arena_alloc(a->ctx->arena, sizeof(*hits));
+    TRY_ALLOC(hits);
+    TRY(find_hits(a, wanted, hits, s->why));
+    s->passages = *hits;
     s->passages.len = 0;
-    const uint64_t tokens = r->has_limit ? room : first_pass_tokens(l, portion);
-    l->next_tokens = tokens < portion ? min_u64(room, max_u64(PASS_TOKENS, portion - tokens)) : 0;
-    TRY(append_question(l, tokens, min_u64(portion, wanted * HIT_TOKENS_MAX)));
+    s->tokens_max = r->has_limit ? room : tokens_to_read(l, portion);
+    l->spared_tokens = s->tokens_max < portion ? CONTEXT_TOKENS_SHOWN - FEW_TOKENS : 0;
+    TRY(sources_add_hits(&l->sources, hits->list, hits->len,
+                         min_u64(portion, wanted * HIT_TOKENS_MAX)));
     a->unread = r->has_limit ? s->left_out : 0;
-    return s->passages.len > 0
-               ? SHOAL_OK
-               : err_set(s->why, SHOAL_EUNAVAILABLE, "there is no passage for it to read");
+    TRY(add_draft(l));
+    if (s->passages.len == 0) {
+        return err_set(s->why, SHOAL_EUNAVAILABLE, "there is no passage for it to read");
+    }
+    const enum prompt_form form = a->has_several ? PROMPT_SEVERAL : PROMPT_ONE;
+    const size_t sources_len = s->out->len;
+    prompt_put_question(r->question, a->message.is_free ? PROMPT_FREE : form, s->out);
+    TRY(append_text(l, (struct chat_message){ .role = SLICE_LIT("user") }, s->out));
+    (void)answer__trace(
+        a, ANSWER_STEP_RETRIEVE,
+        "%zu hits became %zu passages, and %zu found no room; the prompt has about %" PRIu64
+        " of %" PRIu64 " tokens",
+        hits->len, s->passages.len, s->left_out, l->tokens, l->context);
+    return !l->is_trusted && !a->message.is_free ? offer_documents(l, sources_len) : SHOAL_OK;
 }
 
 static enum shoal_err append_instructions(struct tool_loop *l)
@@ -335,31 +314,27 @@ enum shoal_err tool_loop_begin(struct tool_loop *l, struct errbuf *why)
                        "in the model's context of %" PRIu64 " tokens",
                        l->context);
     }
+    SCOPED(buf_release) struct buf text = buf_make(GENERATOR_PROMPT_BYTES_MAX);
     sources_init(&l->sources, a, why);
-    return append_first_question(l, min_u64(allowed, l->chat->tools.len > 0 ? room * 2 / 3 : room));
+    l->sources.context.out = &text;
+    const enum shoal_err rc = append_question(
+        l, min_u64(allowed, l->chat->tools.len > 0 ? room * 2 / 3 : room));
+    l->sources.context.out = NULL;
+    return rc;
 }
 
-enum shoal_err tool_loop_read_on(struct tool_loop *l, bool *has_more)
+enum shoal_err tool_loop_add_spared(struct tool_loop *l)
 {
-    const struct answer_run *a = l->run;
-    const size_t known = l->sources.context.passages.len;
-    const uint64_t tokens = l->next_tokens;
-    const uint64_t may_write = minus(a->request->tokens_allowed,
-                                     a->out->generation.generated_tokens);
-    *has_more = false;
-    if (tokens == 0 || may_write < PROMPT_ANSWER_TOKENS_DEFAULT) {
+    struct context_text *s = &l->sources.context;
+    if (l->spared_tokens == 0) {
         return SHOAL_OK;
     }
-    const struct chat_message *last = &l->messages[--l->chat->messages_len];
-    l->tokens = minus(l->tokens, MESSAGE_TOKENS + prompt_count_tokens(last->content));
-    l->next_tokens = 0;
-    l->chat->max_tokens = (uint32_t)min_u64(l->answer_tokens, may_write);
-    const uint64_t allowed = min_u64(tokens, allowed_tokens(l, 2));
-    if (allowed >= RESULT_TOKENS_MIN) {
-        TRY(append_question(l, allowed, allowed));
-    }
-    *has_more = l->sources.context.passages.len > known;
-    return SHOAL_OK;
+    SCOPED(buf_release) struct buf unread = buf_make(GENERATOR_PROMPT_BYTES_MAX);
+    s->out = &unread;
+    s->tokens_max = l->spared_tokens;
+    const enum shoal_err rc = sources_add_hits(&l->sources, l->hits->list, l->hits->len, 0);
+    s->out = NULL;
+    return rc;
 }
 
 /* --- rounds ----------------------------------------------------------------------------------- */

@@ -1,6 +1,5 @@
 /* Tool loop: the conversation with a language model. write.c sends it, once for each round. A model
- * without the way `tools` gets a shorter prompt and one round. If that brings no answer, it may get
- * the next passages in place of the first.
+ * without the way `tools` gets a shorter prompt and one round.
  *
  *     system            the constant instruction, and then the user's or the collection's
  *     user, assistant   the earlier turns
@@ -30,9 +29,9 @@ struct tool_loop {
     struct passages *hits;
     struct sources sources;
     struct chat_message messages[GENERATOR_MESSAGES_MAX];
-    uint64_t tokens;      /* of the messages and the tools */
-    uint64_t portion;     /* the tokens that the model reads in a bearable time */
-    uint64_t next_tokens; /* of the passages for a second pass; 0: there is none */
+    uint64_t tokens;        /* of the messages and the tools */
+    uint64_t portion;       /* the tokens that the model reads in a bearable time */
+    uint64_t spared_tokens; /* of further hits, which a small model is spared */
     uint32_t answer_tokens;
     bool is_trusted;
     uint32_t rounds, calls;
@@ -42,9 +41,8 @@ struct tool_loop {
 /* Makes the first request, from the run's draft and a wider search. SHOAL_ETOOBIG: the context has
  * no room for a passage. Other errors are those of passages_find(). */
 SHOAL_MUST_CHECK enum shoal_err tool_loop_begin(struct tool_loop *l, struct errbuf *why);
-/* Makes the request of the second pass, if there are passages, time and tokens for one. Errors as
- * sources_add_hits(). */
-SHOAL_MUST_CHECK enum shoal_err tool_loop_read_on(struct tool_loop *l, bool *has_more);
+/* Adds those further hits to the sources, for a person to read. Errors as sources_add_hits(). */
+SHOAL_MUST_CHECK enum shoal_err tool_loop_add_spared(struct tool_loop *l);
 /* Returns whether a reply needs a further round: it has calls, or gives up before the first. */
 bool tool_loop_goes_on(const struct tool_loop *l, struct slice text,
                        const struct tool_calls *calls);

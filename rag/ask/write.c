@@ -308,48 +308,29 @@ static void adopt_sources(struct answer_run *a, struct sources *s)
     show_context(a, s);
 }
 
-static enum shoal_err write_pass(struct model_writing *w, const struct query_context *ctx,
-                                 bool *passes)
-{
-    judge_init(&w->check, w->run, w->why);
-    enum shoal_err rc = generate(w, ctx);
-    if (rc == SHOAL_OK) {
-        rc = judge_conclude(&w->check, passes);
-    }
-    judge_release(&w->check);
-    return rc;
-}
-
-static enum shoal_err write_passes(struct model_writing *w, const struct query_context *ctx,
-                                   bool *passes)
-{
-    struct answer_run *a = w->run;
-    bool has_more = false;
-    TRY(write_pass(w, ctx, passes));
-    if (w->loop == NULL || a->out->is_generated || a->stopped ||
-        a->model_trouble.code != SHOAL_OK || a->text_trouble.code != SHOAL_OK) {
-        return SHOAL_OK;
-    }
-    TRY(tool_loop_read_on(w->loop, &has_more));
-    return has_more ? write_pass(w, ctx, passes) : SHOAL_OK;
-}
-
 static enum shoal_err write_from_passages(struct answer_run *a, const struct query_context *ctx,
                                           struct errbuf *why)
 {
     struct model_writing w = { .run = a, .why = why, .found = a->draft.passages };
     bool passes = false;
+    judge_init(&w.check, a, why);
     buf_init(&w.reply, ANSWER_BYTES_MAX);
-    const enum shoal_err rc = write_passes(&w, ctx, &passes);
+    enum shoal_err rc = generate(&w, ctx);
+    if (rc == SHOAL_OK) {
+        rc = judge_conclude(&w.check, &passes);
+    }
     if (w.loop != NULL && a->out->is_generated) {
         adopt_sources(a, &w.loop->sources);
     } else {
         a->draft.passages = w.found;
     }
-    if (w.loop != NULL && !a->out->is_generated && a->draft.confidence < a->draft_min) {
+    if (rc == SHOAL_OK && w.loop != NULL && !a->out->is_generated &&
+        a->draft.confidence < a->draft_min) {
+        rc = tool_loop_add_spared(w.loop);
         show_context(a, &w.loop->sources);
     }
     buf_release(&w.reply);
+    judge_release(&w.check);
     if (rc == SHOAL_OK && !a->stopped && a->model_trouble.code == SHOAL_OK) {
         rollout_trial_note_answer(a->models, &a->plan->targets[a->plan->at], passes);
     }
