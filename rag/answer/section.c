@@ -385,6 +385,7 @@ enum shoal_err section_find(const struct answer_search *s, const struct passages
     /* No model has read it, so it is never verified. A sentence may compare things by itself. */
     const bool is_sure = is_named && (is_clear || question.aspect.len == 0);
     d->confidence = is_sure ? calibration_unverified_max() : calibration.fitted.answer_min;
+    d->is_named_section = is_sure && d->text.len > 0;
     *is_final = is_sure && (is_clear || list[0].anchor == WHOLE_DOCUMENT) && d->text.len > 0 &&
                 question.kind != QUESTION_COMPARISON;
     return rc == SHOAL_OK ? ended : rc;

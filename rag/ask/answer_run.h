@@ -100,7 +100,8 @@ SHOAL_MUST_CHECK enum shoal_err answer__draft_each(struct answer_run *a, struct 
 /* Sets a->writer to the generator that the effort allows, and returns whether there is one that
  * writes answers. */
 bool answer__choose_writer(struct answer_run *a);
-/* Sets out->is_writing: a verified draft or a conflict leads, and otherwise that model writes. */
+/* Sets out->is_writing: a verified draft, a conflict or a named section leads, and otherwise that
+ * model writes. */
 SHOAL_MUST_CHECK enum shoal_err answer__decide_on_writing(struct answer_run *a);
 /* Sets out->awaits_model if that model is being fetched, or one without which all that it writes
  * would be withheld. a->model_trouble tells of the latter, and nothing is to be written then. */

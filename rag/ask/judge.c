@@ -61,7 +61,7 @@ static void withhold(struct judge *c)
     if (a->is_held) {
         a->text.len = a->out->sentences_len = 0;
     }
-    if (is_strict(c) && a->text.len == 0 && answer_draft_is_quoted(&a->draft)) {
+    if (is_strict(c) && a->text.len == 0 && a->draft.step != ANSWER_STEP_COMPUTE) {
         a->draft_min = calibration.fitted.verified_min;
     }
     c->is_over = a->has_left_out = true;

@@ -67,8 +67,8 @@ static bool draft_leads(const struct answer_run *a)
 {
     const struct answer_draft *d = &a->draft;
     const struct ask_request *r = a->request;
-    return (d->confidence >= calibration.fitted.verified_min || d->is_conflict) &&
-           r->effort == ASK_EFFORT_AUTO && r->instructions.len == 0 &&
+    const bool is_verified = d->confidence >= calibration.fitted.verified_min;
+    return (is_verified || d->is_conflict || d->is_named_section) && r->effort == ASK_EFFORT_AUTO && r->instructions.len == 0 &&
            r->question.len <= ASK_QUESTION_MAX;
 }
 
