@@ -105,16 +105,6 @@ HOP = {
     "not_prose": -1,
     "uncalculated": -1,
 }
-YES_NO = {
-    "bias": 0,
-    "says_yes": 0,
-    "sentence_entails": 1,
-    "sentence_denies": -1,
-    "passage_entails": 1,
-    "passage_denies": -1,
-    "passage_logit": 1,
-    "passage_overlap": 1,
-}
 # The other regressions mostly learn which sentence is best. This one weighs anew whether the
 # passage answers at all. The models are less sure of a right answer in a manual than in an
 # encyclopedia.
@@ -140,7 +130,6 @@ REGRESSIONS = {
     "probe": (WORDS | RERANKER | PROBE, ["probe"]),
     "words": (WORDS, ["full", "probe"]),
     "hop": (HOP, ["hop"]),
-    "yes_no": (YES_NO, ["yes_no"]),
     "final": (FINAL, ["final"]),
     "write": (WRITE, ["write"]),
 }
@@ -164,7 +153,6 @@ class Outcome:
     is_answerable: bool
     confidence: float
     is_right: bool
-    may_be_verified: bool = True
 
 
 def sigmoid(x: Vector) -> Vector:
@@ -247,14 +235,12 @@ def cross_validate(traces: list[Traced], samples: list[list[Sample]]) -> list[Ou
     for traced, own in zip(traces, samples, strict=True):
         outcome = as_given(traced)
         is_tried = any(step["detail"].startswith(TRIES) for step in traced.response["trace"])
-        if traced.response["step"] in ("read", "hop", "entail") and not is_tried:
+        if traced.response["step"] in ("read", "hop") and not is_tried:
             readings = [list(group) for _, group in groupby(own, lambda s: s.reading)]
             chosen = [choose(reading, weights[own[0].fold]) for reading in readings]
             logit, best = max(chosen, key=lambda pair: pair[0])
             outcome.confidence = float(sigmoid(np.array(logit)))
             outcome.is_right = best.is_right
-            # As candidate_set_confidence() in rag/answer/candidate.c says.
-            outcome.may_be_verified = best.regression != "yes_no"
         outcomes.append(outcome)
     return outcomes
 
@@ -291,7 +277,7 @@ def choose_thresholds(outcomes: list[Outcome]) -> tuple[float, float]:
         above = [
             (o.is_right + o.confidence) / 2
             for o in outcomes
-            if o.confidence >= least and o.may_be_verified
+            if o.confidence >= least
         ]
         return statistics.fmean(above or [1])
 
@@ -451,7 +437,7 @@ def main() -> None:
     show_table(
         outcomes,
         [o.confidence >= answer_min for o in outcomes],
-        [o.confidence >= verified_min and o.may_be_verified for o in outcomes],
+        [o.confidence >= verified_min for o in outcomes],
     )
     show_curve(outcomes, 0)
     print(f"an answer needs {answer_min}, and a verified one {verified_min}")

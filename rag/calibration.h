@@ -64,13 +64,8 @@
     X(HOP_BY_TITLE, hop_by_title)     /* One passage names the other's title. */                   \
     X(BEST_LOGIT, best_logit)         /* of the confidence of the best candidate in it */          \
     X(HAS_SECTION, has_section)       /* Its document has headings, as a manual has. */            \
-    X(SAYS_YES, says_yes)             /* is 1 for yes and -1 for no, and multiplies the next */    \
-    X(SENTENCE_ENTAILS, sentence_entails) /* the logit that its sentences entail the statement */  \
-    X(SENTENCE_DENIES, sentence_denies)   /* and that they contradict it */                        \
-    X(PASSAGE_ENTAILS, passage_entails)   /* the same for its passage */                           \
-    X(PASSAGE_DENIES, passage_denies)     /* and that it contradicts it */                         \
-    X(HEADING_ASKED, heading_asked)       /* Its heading says just what is asked. */               \
-    X(WANTS_SEVERAL, wants_several)       /* The question wants a list or a comparison. */
+    X(HEADING_ASKED, heading_asked)   /* Its heading says just what is asked. */                   \
+    X(WANTS_SEVERAL, wants_several)   /* The question wants a list or a comparison. */
 
 #define FEATURE_LOGIT_UNIT 5.0f
 #define FEATURE_CONSTANT(constant, name) FEATURE_##constant,
@@ -85,7 +80,6 @@ enum regression {
     REGRESSION_MULTILINGUAL, /* the multilingual reranker */
     REGRESSION_WORDS,        /* no model but the embedder */
     REGRESSION_HOP,          /* the reranker and the reader, of two passages together */
-    REGRESSION_YES_NO,       /* the reranker and the entailment model */
     REGRESSION_PROBE,        /* the multilingual reranker and its probe */
     REGRESSION_FINAL,        /* one of these, by which it is the best (answer/combine.h) */
     REGRESSION_WRITE,        /* all of them, of what a trusted language model has written */

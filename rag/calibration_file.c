@@ -2,7 +2,6 @@
 
 #include "base/json/json.h"
 #include "base/log.h"
-#include "base/scan.h"
 #include "rag/calibration.h"
 #include "slm/hub/store.h"
 
@@ -22,17 +21,6 @@ const struct embedder_calibration *calibration_of_embedder(const char *name)
     return &calibration.embedder;
 }
 
-/* A file that was made for an earlier release has values for rules that are gone. */
-static bool is_retired(struct slice name)
-{
-    return line_begins(name, "weights.list.") || line_begins(name, "summary.") ||
-           line_begins(name, "short_answer.") || slice_is(name, "ellipsis.likeness_sure") ||
-           slice_is(name, "list.likely_min") || slice_is(name, "support.passage_margin") ||
-           line_begins(name, "reranking.") || line_begins(name, "ordering.") ||
-           line_begins(name, "plausible.") || line_begins(name, "writing.") ||
-           slice_is(name, "support.strict.overlap_min");
-}
-
 /* Checks the value, and stores it unless it is a dry run. */
 static enum shoal_err take_value(struct slice name, struct json_value value, bool is_dry_run,
                                  struct errbuf *why)
@@ -43,14 +31,9 @@ static enum shoal_err take_value(struct slice name, struct json_value value, boo
     while (v->name != NULL && !slice_is(name, v->name)) {
         v++;
     }
-    if (v->name == NULL && !is_retired(name)) {
+    if (v->name == NULL) {
         return err_set(why, SHOAL_EINVAL, "this release has no value \"%.*s\"", (int)name.len,
                        name.data);
-    }
-    if (v->name == NULL && !is_dry_run) {
-        char text[ERRBUF_TEXT_MAX];
-        (void)snprintf(text, sizeof(text), "%.*s", (int)name.len, name.data);
-        log_warn("this value of calibration.json no longer has an effect", LOG_STR("name", text));
     }
     if (v->model != NULL && (!json_string(value, &model) || model.len > MODEL_NAME_MAX)) {
         return err_set(why, SHOAL_EINVAL, "\"%s\" must be the name of a model", v->name);

@@ -19,9 +19,9 @@ bool answer_source_adds(const struct answer *a, const struct passage *source)
            !hit_text_is_weak((double)source->relevance, (double)a->sources[0].relevance);
 }
 
-static const char *const step_words[] = { "understand", "files",  "retrieve", "compute",
-                                          "points",     "read",   "hop",      "entail",
-                                          "write",      "verify", "tool",     NULL };
+static const char *const step_words[] = { "understand", "files", "retrieve", "compute",
+                                          "points",     "read",  "hop",      "write",
+                                          "verify",     "tool",  NULL };
 static const struct json_type step_type = { JSON_WORD_TYPE(step_words) };
 
 /* --- passages --------------------------------------------------------------------------------- */
@@ -119,8 +119,8 @@ static const struct json_type features_type = {
 };
 
 static const char *const regression_words[] = { "full",  "reader", "reranker", "multilingual",
-                                                "words", "hop",    "yes_no",   "probe",
-                                                "final", "write",  NULL };
+                                                "words", "hop",    "probe",    "final",
+                                                "write", NULL };
 static const struct json_type regression_type = { JSON_WORD_TYPE(regression_words) };
 
 static const struct json_key candidate_keys[] = {

@@ -27,7 +27,6 @@ enum answer_step {
     ANSWER_STEP_POINTS,
     ANSWER_STEP_READ,
     ANSWER_STEP_HOP,
-    ANSWER_STEP_ENTAIL,
     ANSWER_STEP_WRITE,
     ANSWER_STEP_VERIFY,
     ANSWER_STEP_TOOL, /* a call by the model that writes */

@@ -11,7 +11,6 @@
 #include "text/code.h"
 #include "text/overlap.h"
 
-#include <ctype.h>
 #include <math.h>
 
 #define TEXT_BYTES_MAX (1u << 20)
@@ -219,9 +218,9 @@ float candidate_weigh(enum regression regression, const float features[FEATURES_
     return ranking_probability(logit);
 }
 
-/* A yes or no of the small models is wrong too often to be verified, however sure they are. Nor is
- * a sentence that no model has read. */
-void candidate_set_confidence(struct answer_candidate *c)
+/* A sentence that no model has read is not verified. Nor is one for a question that wants a yes or
+ * a no, which it does not say. */
+void candidate_set_confidence(const struct candidates *all, struct answer_candidate *c)
 {
     c->confidence = candidate_weigh(c->regression, c->features);
     /* If the reader is certain that a fact is missing and the reranker doubts it too, the sentence
@@ -241,7 +240,7 @@ void candidate_set_confidence(struct answer_candidate *c)
         c->step == ANSWER_STEP_READ) {
         c->confidence = fmaxf(c->confidence, calibration.fitted.answer_min);
     }
-    if (c->regression == REGRESSION_YES_NO || c->regression == REGRESSION_WORDS) {
+    if (all->kind == ANSWER_KIND_YES_NO || c->regression == REGRESSION_WORDS) {
         c->confidence = fminf(c->confidence, calibration_unverified_max());
     }
 }
@@ -250,7 +249,7 @@ enum shoal_err candidates_add(struct candidates *all, struct answer_candidate c)
 {
     const enum shoal_err rc = describe(all, &c);
     if (rc == SHOAL_OK && all->len < CANDIDATES_MAX_LEN) {
-        candidate_set_confidence(&c);
+        candidate_set_confidence(all, &c);
         all->list[all->len++] = c;
     }
     return rc;
@@ -275,11 +274,9 @@ const struct answer_candidate *candidates_best(const struct candidates *all)
 static void put_quote(const struct answer_candidate *c, const struct candidate_quote *q,
                       struct quote_form f, struct buf *out)
 {
-    /* The number of a clause would read like the answer in "No. 3. Members pay nothing." */
-    const bool is_numbered = c->opening != NULL && isdigit((unsigned char)q->text.data[0]);
-    const bool is_sentence = !f.has_lines && ((f.is_prose && !is_numbered) || c->quotes_len > 1);
-    const bool says_words = !is_sentence && !f.has_lines && f.has_row && c->opening == NULL &&
-                            c->words.len > 0 && c->words.len < q->text.len && c->score > 0 &&
+    const bool is_sentence = !f.has_lines && (f.is_prose || c->quotes_len > 1);
+    const bool says_words = !is_sentence && !f.has_lines && f.has_row && c->words.len > 0 &&
+                            c->words.len < q->text.len && c->score > 0 &&
                             c->confidence >= calibration.fitted.verified_min;
     const struct slice before = q->heading.len > 0 || !says_words ? q->heading : c->words;
     if (before.len > 0) {
@@ -310,9 +307,6 @@ enum shoal_err candidate_draft(const struct answer_candidate *c, const struct pa
         is_block = form.has_lines;
         (void)buf_append_str(&text, i == 0 ? "" : is_block || follows_block ? "\n\n" : " ");
         const size_t begin = text.len;
-        if (i == 0 && c->opening != NULL && !line_begins(q->text, c->opening)) {
-            (void)buf_printf(&text, "%s ", c->opening);
-        }
         put_quote(c, q, form, &text);
         const size_t cited = answer_draft_add(out, q->passage, q->text, begin, text.len);
         if (c->quotes_len > 1) {
@@ -322,9 +316,6 @@ enum shoal_err candidate_draft(const struct answer_candidate *c, const struct pa
     out->evidence = (struct evidence){ .words = c->words.len > 0 ? c->words : c->quotes[0].text,
                                        .score = c->score };
     out->confidence = c->confidence;
-    if (c->opening != NULL && c->confidence < calibration_unverified_max()) {
-        out->note = SLICE_LIT("(That is a guess; judge by the sentence.)");
-    }
     return rc == SHOAL_OK ? buf_keep(&text, arena, &out->text) : rc;
 }
 

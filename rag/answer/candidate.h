@@ -1,7 +1,7 @@
 /* Candidate: a possible answer that is made of the passages' own sentences, with what is known of
  * it and the confidence that follows from that (rag/calibration.h).
  *
- * read.h, hop.h and yes_no.h propose candidates, combine.h joins the likeliest ones, and rival.h
+ * read.h and hop.h propose candidates, combine.h joins the likeliest ones, and rival.h
  * compares the best with its rivals.
  *
  * Private to the directory. Threads: that of the answer. Everything lies in ctx->arena. */
@@ -26,7 +26,6 @@ struct candidate_quote {
 struct answer_candidate {
     enum answer_step step;
     enum regression regression;
-    const char *opening; /* "Yes." or "No."; NULL: none */
     struct candidate_quote quotes[CANDIDATE_QUOTES_MAX];
     size_t quotes_len;
     struct slice words; /* The reader takes these for the answer; empty: it found none in it. */
@@ -63,7 +62,7 @@ SHOAL_MUST_CHECK enum shoal_err candidates_add(struct candidates *all, struct an
 /* Returns the probability that the regression gives to the features. */
 float candidate_weigh(enum regression regression, const float features[FEATURES_LEN]);
 /* Sets the confidence from the features alone. */
-void candidate_set_confidence(struct answer_candidate *c);
+void candidate_set_confidence(const struct candidates *all, struct answer_candidate *c);
 /* Returns the final one, or else the one with most confidence, or NULL. */
 const struct answer_candidate *candidates_best(const struct candidates *all);
 

@@ -137,8 +137,8 @@ static bool has_headings(const struct passages *found, const struct passage *of)
 void combine_likeliest(struct candidates *all)
 {
     const struct answer_candidate *best = candidates_best(all);
-    if (best == NULL || best->regression == REGRESSION_YES_NO ||
-        best->regression == REGRESSION_WORDS || all->len == CANDIDATES_MAX_LEN) {
+    if (best == NULL || all->kind == ANSWER_KIND_YES_NO || best->regression == REGRESSION_WORDS ||
+        all->len == CANDIDATES_MAX_LEN) {
         return;
     }
     const struct passage *p = best->quotes[0].passage;
@@ -153,6 +153,6 @@ void combine_likeliest(struct candidates *all)
     combined.features[FEATURE_HAS_SECTION] = (float)has_headings(all->found, p);
     combined.features[FEATURE_WANTS_SEVERAL] = (float)question_wants_several(&question);
     combined.features[FEATURE_BEST_LOGIT] = candidate_logit_feature(best->confidence);
-    candidate_set_confidence(&combined);
+    candidate_set_confidence(all, &combined);
     all->list[all->len++] = combined;
 }

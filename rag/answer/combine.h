@@ -14,7 +14,8 @@
 #define COMBINE_BYTES_MAX 700
 
 /* Adds the final candidate to the list. It is the best one with those that are added, and its
- * confidence is fitted to such whole answers. A yes or no has none, nor has what no model read. */
+ * confidence is fitted to such whole answers. A question for yes or no has none, nor has what no
+ * model has read. */
 void combine_likeliest(struct candidates *all);
 
 #endif

@@ -41,7 +41,7 @@ struct quote_form answer_draft_form(const struct answer_draft *d, const struct a
 
 bool answer_draft_is_quoted(const struct answer_draft *d)
 {
-    return d->step >= ANSWER_STEP_READ && d->step <= ANSWER_STEP_ENTAIL && !d->has_computed;
+    return (d->step == ANSWER_STEP_READ || d->step == ANSWER_STEP_HOP) && !d->has_computed;
 }
 
 enum shoal_err answer_draft_note(struct answer_draft *d, struct slice text, struct arena *arena)

@@ -5,7 +5,7 @@
  *     retrieve     rag/retrieve/passages.h
  *     compute      a cell of a table, or a calculation (rag/compute/compute.h)
  *     points       the section or list that the question names (section.h)
- *     read         the passages' own sentences (read.h, hop.h, yes_no.h, combine.h, rival.h)
+ *     read         the passages' own sentences (read.h, hop.h, combine.h, rival.h)
  *     write        a language model's sentences, each with its citation or mark (judge.h)
  *
  * A quote of some numbered steps gets the others (section.h). Each question of a message goes

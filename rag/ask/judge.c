@@ -28,16 +28,13 @@ static struct slice unjudged(const struct judge *c)
     return line_from(buf_slice(&c->written), c->judged);
 }
 
-/* A draft must be likelier to stand against a model that has found no answer. But "No, the
- * documents do not say so" speaks no more against it than for it. The note quotes a refusal
- * in the model's own words, in case it is none. */
+/* A draft must be likelier to stand against a model that has found no answer. The note quotes a
+ * refusal in the model's own words, in case it is none. */
 static enum shoal_err take_refusal(struct judge *c, struct slice sentence)
 {
     struct answer_run *a = c->run;
     c->is_over = true;
-    if (!(c->is_yes_no && answer__opening_of(sentence) != NULL)) {
-        a->draft_min = calibration.fitted.verified_min;
-    }
+    a->draft_min = calibration.fitted.verified_min;
     if (line_begins(sentence, PROMPT_REFUSAL)) {
         return SHOAL_OK;
     }
@@ -174,12 +171,9 @@ static enum shoal_err judge_written(struct judge *c, bool at_end)
 
 void judge_init(struct judge *c, struct answer_run *run, struct errbuf *why)
 {
-    struct slice asking;
     *c = (struct judge){ .run = run, .ctx = *run->ctx, .why = why };
     arena_init(&c->arena, CHECK_ARENA_MAX);
     c->ctx.arena = &c->arena;
-    c->is_yes_no = !run->has_several &&
-                   answer_kind_of(run->question, &asking) == ANSWER_KIND_YES_NO;
     run->lacks_some = run->has_left_out = false;
     run->is_held = answer_draft_answers(&run->draft);
     buf_init(&c->written, ANSWER_BYTES_MAX);

@@ -24,7 +24,6 @@ struct judge {
 
     /* The rest is private. */
     bool is_trusted; /* the model that has sent the first piece */
-    bool is_yes_no;
     bool has_talk;   /* It has a sentence that is no claim. */
     bool is_waiting; /* Later text may calculate a number, or confirm a refusal. */
     struct marking_context above;

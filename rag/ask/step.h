@@ -67,7 +67,7 @@ SHOAL_MUST_CHECK enum shoal_err step__compute(const struct step_state *s, struct
 /* *is_meant tells whether the question surely wants points, and has got them. */
 SHOAL_MUST_CHECK enum shoal_err step__points(const struct step_state *s, bool *is_meant,
                                              struct errbuf *why);
-/* Runs "read", and then "hop" or "entail". */
+/* Runs "read", and then "hop". */
 SHOAL_MUST_CHECK enum shoal_err step__read(const struct step_state *s, struct errbuf *why);
 
 #endif

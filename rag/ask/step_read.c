@@ -1,9 +1,8 @@
-/* The steps that quote passages: "points", and "read" with "hop" and "entail". */
+/* The steps that quote passages: "points", and "read" with "hop". */
 #include "rag/answer/combine.h"
 #include "rag/answer/hop.h"
 #include "rag/answer/read.h"
 #include "rag/answer/rival.h"
-#include "rag/answer/yes_no.h"
 #include "rag/ask/step.h"
 
 enum shoal_err step__points(const struct step_state *s, bool *is_meant, struct errbuf *why)
@@ -29,16 +28,14 @@ enum shoal_err step__points(const struct step_state *s, bool *is_meant, struct e
 static enum shoal_err propose(const struct step_state *s, struct candidates *all,
                               struct errbuf *why)
 {
-    const bool is_yes_no = all->kind == ANSWER_KIND_YES_NO;
-    struct slice detail = { NULL, 0 };
+    struct slice link = { NULL, 0 };
     enum shoal_err rc = read_passages(all, why);
     struct trace_step *entry = answer__trace(s->run, ANSWER_STEP_READ, "%zu sentences", all->len);
-    if (rc == SHOAL_OK) {
-        rc = is_yes_no ? yes_no_decide(all, &detail, why) : hop_follow(all, &detail, why);
+    if (rc == SHOAL_OK && all->kind != ANSWER_KIND_YES_NO) {
+        rc = hop_follow(all, &link, why);
     }
-    if (detail.len > 0) {
-        entry = answer__trace(s->run, is_yes_no ? ANSWER_STEP_ENTAIL : ANSWER_STEP_HOP, "%.*s",
-                              STEP_TEXT(detail));
+    if (link.len > 0) {
+        entry = answer__trace(s->run, ANSWER_STEP_HOP, "%.*s", STEP_TEXT(link));
     }
     if (rc == SHOAL_OK) {
         combine_likeliest(all);

@@ -1,5 +1,4 @@
 /* How likely an answer is right that a language model has written. */
-#include "base/scan.h"
 #include "rag/answer/candidate.h"
 #include "rag/answer/conditions.h"
 #include "rag/ask/answer_run.h"
@@ -40,16 +39,6 @@ static enum shoal_err check(const struct answer_run *a, struct written_checks *o
     const enum shoal_err rc = ranking_score(a->models, a->ctx, &request, &out->logit, why);
     out->logit = rc == SHOAL_OK ? out->logit : NAN;
     return candidates_can_do_without(rc, why) ? SHOAL_OK : rc;
-}
-
-/* A sentence is checked without its "Yes" or "No". So that word must be the small models' too. */
-static bool has_opening_of_draft(const struct answer_run *a)
-{
-    const struct slice written = buf_slice(&a->text);
-    if (a->draft.step != ANSWER_STEP_ENTAIL) {
-        return answer__opening_of(written) == NULL;
-    }
-    return line_begins(written, line_begins(a->draft.text, "yes") ? "yes" : "no");
 }
 
 /* Sets the confidence by the regression, and shows its features in the trace. */
@@ -102,8 +91,9 @@ enum shoal_err answer__weigh_written(struct answer_run *a, struct trace_step *en
     }
     const struct cited_evidence evidence = { a->out->sentences, a->out->sentences_len,
                                              a->draft.passages->list };
-    if (!is_verifiable || !is_read || !has_opening_of_draft(a) || a->lacks_some ||
-        a->draft.is_unverifiable ||
+    /* A sentence is checked without its "Yes" or "No". */
+    const bool has_opening = answer__opening_of(buf_slice(&a->text)) != NULL;
+    if (!is_verifiable || !is_read || has_opening || a->lacks_some || a->draft.is_unverifiable ||
         conditions_find_unmet(a->question, a->earlier, evidence).len > 0 ||
         (a->needs_calculation && !checks.is_calculated &&
          answer_draft_form(&a->draft, a->out->sentences).has_row)) {

@@ -8,7 +8,6 @@ import pytest
 from shoald import ALL_ROLES, Shoald
 
 DEFAULTS = Path(__file__).resolve().parents[2] / "deps/calibration.json"
-RELEASED = Path(__file__).with_name("calibration-0.5.0.json")
 MINILM = "all-minilm-l6-v2"
 
 
@@ -20,10 +19,7 @@ def with_values(folder, values):
 
 @pytest.mark.parametrize(("least", "abstains"), [(0.01, False), (1, True)])
 def test_the_file_beside_the_models_decides_when_to_abstain(tmp_path, least, abstains):
-    retired = {"weights.list.items": 1, "summary.name_min": 0.5}  # Release 0.4.0 has these.
-    retired |= {"short_answer.score_min": -2, "short_answer.entailed_min": 0.95,
-                "ellipsis.likeness_sure": 0.8}
-    with with_values(tmp_path, {"fitted.answer_min": least, **retired}) as server:
+    with with_values(tmp_path, {"fitted.answer_min": least}) as server:
         server.wait_models()
         server.ok("PUT", "/v1/collections/c", {})
         document = {"id": "harbour", "text": "The harbour opens at six in the morning."}
@@ -45,7 +41,7 @@ def signals(folder, values):
         return server.ok("POST", "/v1/collections/c/search", body)["passages"][0]["signals"]
 
 
-def test_each_embedder_has_its_weights_and_a_released_file_leaves_them(tmp_path):
+def test_each_embedder_has_its_weights(tmp_path):
     weight = json.loads(DEFAULTS.read_text())[f"embedders.{MINILM}.words_weight"]
     plain = signals(tmp_path / "plain", {"embedder.words_weight": 50})
     doubled = signals(tmp_path / "doubled", {f"embedders.{MINILM}.words_weight": 2 * weight})
@@ -53,13 +49,13 @@ def test_each_embedder_has_its_weights_and_a_released_file_leaves_them(tmp_path)
     assert plain["words"] > 0
     assert doubled["words"] == pytest.approx(2 * plain["words"])
     assert own["words"] == pytest.approx(plain["words"] / 2)
-    assert signals(tmp_path / "released", json.loads(RELEASED.read_text())) == plain
 
 
 @pytest.mark.parametrize(
     ("values", "cause"),
     [
         ({"answer_min": 1}, 'has no value "answer_min"'),
+        ({"weights.yes_no.bias": 1}, 'has no value "weights.yes_no.bias"'),
         ({"weights.full.bias": "high"}, '"weights.full.bias" must be a number'),
         ({"fitted.answer_min": 55}, "from 0.01 to 1"),
         ({"english_reranker": 1}, "must be the name of a model"),

@@ -279,27 +279,6 @@ static void test_a_version_is_told_from_other_numbers(void **state)
     assert_true(has_kind(ANSWER_KIND_VERSION, "Which version do I need?", "It needs Debian 12."));
 }
 
-static void test_a_question_becomes_a_statement(void **state)
-{
-    (void)state;
-    static const char *const cases[][2] = {
-        { "Is the harbour open?", "the harbour is open." },
-        { "is there a lift in the tower", "there is a lift in the tower." },
-        { "Does the kettle have a lid?", "the kettle have a lid." },
-        { "Can I fish from the pier?", "I can fish from the pier." },
-        { "Was the bank of the river flooded in May?",
-          "the bank of the river was flooded in May." },
-        { "Isn't it free?", "it is free." },
-        { "Has anyone ever swum to Hitra?", "someone has once swum to Hitra." },
-        { "Can the storm cause any damage?", "the storm can cause some damage." },
-    };
-    for (size_t i = 0; i < LEN_OF(cases); i++) {
-        struct slice statement;
-        assert_int_equal(statement_of(slice_from_str(cases[i][0]), &arena, &statement), SHOAL_OK);
-        assert_text(statement, cases[i][1]);
-    }
-}
-
 static void test_a_question_and_its_answer_become_a_statement(void **state)
 {
     (void)state;
@@ -378,7 +357,6 @@ static void test_any_words_are_taken(void **state)
         struct slice statement;
         (void)answer_kind_of(question, &asking);
         assert_true(asking.len <= question.len);
-        assert_int_equal(statement_of(asking, &arena, &statement), SHOAL_OK);
         assert_int_equal(statement_with(question, SLICE_LIT("x"), &arena, &statement), SHOAL_OK);
         arena_reset(&arena);
     }
@@ -396,7 +374,6 @@ int main(void)
         TEST(test_the_kind_of_answer_is_told),
         TEST(test_what_the_question_has_is_no_answer_to_it),
         TEST(test_a_version_is_told_from_other_numbers),
-        TEST(test_a_question_becomes_a_statement),
         TEST(test_a_question_and_its_answer_become_a_statement),
         TEST(test_slips_are_few_and_change_no_name),
         TEST(test_a_path_gives_its_words),
