@@ -79,6 +79,10 @@ term_set accounting_left_over(const struct planner_input *in, const struct link_
         } else if (is_money && has_records &&
                    lexicon_place(q->language, LIST_ANY_AMOUNT, token_slice(word)) == 0) {
             is_left |= has_ignored_categories(in->table, query);
+        } else if (q->roles[term] == ROLE_LIGHT && has_records &&
+                   query->aggregate == AGGREGATE_SUM && (unused & terms_with(q, ROLE_MONEY)) != 0) {
+            /* Money that "came in" may be only that of some rows. */
+            is_left |= has_ignored_categories(in->table, query);
         }
         left_over |= is_left ? bit : 0;
     }

@@ -359,6 +359,24 @@ static bool may_be_places(const struct table *t, const struct typed_column *c)
     return has_small && c->has_only_integers && c->unit.len == 0;
 }
 
+static bool has_bare_superlative(const struct question_terms *q)
+{
+    bool has = false;
+    for (size_t i = 0; i < q->len; i++) {
+        has |= role_ranks(q->roles[i]) && (i + 1 == q->len || role_joins(q->roles[i + 1]));
+    }
+    return has;
+}
+
+static bool has_dates(const struct table *t)
+{
+    bool has = false;
+    for (size_t i = 0; i < t->columns_len; i++) {
+        has |= t->columns[i].kind == COLUMN_DATE;
+    }
+    return has;
+}
+
 static void check_ranking(struct verifier *v)
 {
     const struct table_query *q = &v->answer->query;
@@ -377,6 +395,11 @@ static void check_ranking(struct verifier *v)
                  says(v, ROLE_MAX) && !has_superlative(v) && !says_one_of(v, LIST_BY_QUANTITY) &&
                      may_be_places(v->table, &v->table->columns[best->column]),
                  "the top may be the first place");
+        /* Unlike "the largest order", a bare "the longest" may mean a time. */
+        guess_if(v,
+                 v->answer->doubts.of[DOUBT_GUESSED_COLUMN] > 0 && has_dates(v->table) &&
+                     has_bare_superlative(v->question),
+                 "the column was guessed");
     }
     if (q->aggregate == AGGREGATE_SUM && !v->plan->asks_total) {
         rival.aggregate = AGGREGATE_AVERAGE;

@@ -45,6 +45,8 @@ static void test_years_months_and_versions(void **state)
         { "Which port does 2.1 use?", "Version 2.1 uses port 80.", .unmet = "" },
         { "Which port does 2.1 use?", "Version 2.1.4 uses port 80.", .unmet = "" },
         { "Which port does 2.1 use?", "Version 2.14 uses port 80.", .unmet = "2.1" },
+        { "What is new in the latest release?", "Release 0.1 adds streams.", .unmet = "latest" },
+        { "What is new in the latest release?", "The latest release adds streams.", .unmet = "" },
         { "Who chaired the March meeting?", "Ann chaired the April meeting.", .unmet = "March" },
     };
     check_cases(cases, sizeof(cases) / sizeof(*cases));

@@ -23,6 +23,17 @@ static void test_a_verb_for_money_may_mean_a_status(void **state)
     check_verdict(orders, "How much does Mill Bakery owe?", false);
     check_verdict(orders, "What is the total amount for Birch Cafe?", true);
     check_verdict(orders, "How much money is open?", true);
+    check_verdict(orders, "How much money came from Birch Cafe?", false);
+}
+
+static void test_a_superlative_without_its_measure_may_mean_a_time(void **state)
+{
+    (void)state;
+    static const char rows[] = "Name: Ann | Team: Sales | Start: 2019-02-01 | Salary: 33000\n"
+                               "Name: Bo | Team: Sales | Start: 2022-09-08 | Salary: 92000\n"
+                               "Name: Cy | Team: Legal | Start: 2016-05-04 | Salary: 41000";
+    check_verdict(rows, "Who has been in Sales the longest?", false);
+    check_verdict(rows, "Who has the highest salary in Sales?", true);
 }
 
 static void test_a_verb_for_money_may_mean_a_sign_or_a_filled_cell(void **state)
@@ -248,6 +259,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_verb_for_money_may_mean_a_status),
+        cmocka_unit_test(test_a_superlative_without_its_measure_may_mean_a_time),
         cmocka_unit_test(test_a_verb_for_money_may_mean_a_sign_or_a_filled_cell),
         cmocka_unit_test(test_a_small_word_may_be_a_value),
         cmocka_unit_test(test_a_currency_must_be_that_of_the_table),
