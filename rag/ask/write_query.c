@@ -13,10 +13,11 @@
 #define QUERY_TOKENS_MAX 160
 #define ROWS_MAX 40
 #define FENCE "```"
+#define REFUSAL "NONE"
 #define INSTRUCTION                                                                               \
     "Write one SQLite query that answers the question from the table. Use only its columns, and " \
-    "spell values as the table does. Dates are ISO text. Reply with the query alone, or with "    \
-    "NONE if the table lacks what is asked."
+    "spell values as the table does. Dates are ISO text. Reply with the query alone, or "         \
+    "with " REFUSAL " if the table lacks what is asked."
 
 struct query_writing {
     struct answer_run *run;
@@ -30,6 +31,10 @@ static struct slice statement_in(struct slice reply, bool *is_whole)
     char quote = 0;
     size_t len = 0;
     text = line_begins(text, FENCE) ? line_from(text, line_end(text, 0)) : text;
+    if (line_begins(text, REFUSAL)) {
+        *is_whole = true;
+        return SLICE_LIT("");
+    }
     for (; len < text.len && !line_begins(line_from(text, len), FENCE); len++) {
         const char c = text.data[len];
         if (quote == 0 && c == ';') {
@@ -119,6 +124,10 @@ static enum shoal_err note_query(struct answer_run *a, struct slice query,
                                 "asked: `");
     clean_line(query, &note);
     (void)buf_append_str(&note, "`");
+    if (a->table.word.len > 0) {
+        (void)buf_printf(&note, ". Check that it accounts for \"%.*s\"", (int)a->table.word.len,
+                         a->table.word.data);
+    }
     if (result->is_truncated) {
         (void)buf_printf(&note, ". It has more than these %d rows", ROWS_MAX);
     }

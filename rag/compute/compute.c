@@ -246,21 +246,32 @@ static struct table_candidate *find_best(const struct table_search *s)
 }
 
 /* A query adds something if the question calculates, or if the first hit lacks some of the rows.
- * The rows of a report are different things, which a model had better read. */
+ * The rows of a report are different things, which a model had better read. Only the planner's
+ * answer would tell that a table is not all there. */
 static bool wants_query(const struct table_search *s, const struct table_candidate *c)
 {
     const struct table_answer *a = &c->answer;
-    if (c->series.len == 0 || c->table.is_report || !a->is_linked ||
+    if (c->confidence >= calibration.fitted.verified_min || !a->is_linked || c->series.len == 0 ||
+        c->table.is_report || (c->state != SOURCE_WHOLE && c->state != SOURCE_MAY_OVERLAP) ||
         point_id_compare(&c->passage.id, &s->found->list[0].id) != 0) {
         return false;
     }
-    const bool has_rest = (a->left_over | a->left_out) != 0 ||
-                          a->confidence < calibration.fitted.answer_min;
     const struct table_piece *whole = &c->series.tables[0].whole;
     const bool is_shown = c->series.len == 1 && whole->begin >= c->passage.begin &&
                           whole->end <= c->passage.end;
-    return has_rest && c->confidence < calibration.fitted.verified_min &&
-           (!is_shown || a->needs_calculation || table_query_calculates(&a->query));
+    return !is_shown || a->needs_calculation || table_query_calculates(&a->query);
+}
+
+static enum shoal_err describe_unsolved(const struct table_search *s,
+                                        const struct table_candidate *c, struct unsolved_table *out)
+{
+    const term_set rest = c->answer.left_over | c->answer.left_out;
+    if (rest != 0) {
+        const struct word_token *t = &s->terms.tokens[terms_first(rest)];
+        out->word = slice_make(s->terms.text.data + t->begin, t->end - t->begin);
+    }
+    out->series = c->series;
+    return sql_schema_of(c->series.name, &c->table, s->request->question, s->arena, &out->schema);
 }
 
 static enum shoal_err answer_from_tables(struct table_search *s, struct computation *out)
@@ -272,9 +283,7 @@ static enum shoal_err answer_from_tables(struct table_search *s, struct computat
     }
     out->needs_calculation = best->is_first && best->answer.needs_calculation;
     if (wants_query(s, best)) {
-        out->unsolved.series = best->series;
-        TRY(sql_schema_of(best->series.name, &best->table, s->request->question, s->arena,
-                          &out->unsolved.schema));
+        TRY(describe_unsolved(s, best, &out->unsolved));
     }
     if (best->confidence == 0) {
         return rc;

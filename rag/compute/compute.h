@@ -36,10 +36,11 @@ struct computed_sentence {
     struct cited_tables cells; /* of the whole calculation, in its first sentence */
 };
 
-/* A table that the question is about, though the planner has not accounted for all its words. */
+/* A table that the question is about, and for which the planner has no verified answer. */
 struct unsolved_table {
     struct table_series series; /* empty: there is none */
     struct slice schema;        /* see rag/tables/sql_schema.h */
+    struct slice word;          /* of the question, which the planner has left over; may be empty */
 };
 
 struct computation {

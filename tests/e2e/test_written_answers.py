@@ -151,6 +151,7 @@ def test_that_model_is_fetched_when_an_answer_first_needs_it(tmp_path):
 def test_a_word_that_the_planner_lacks_makes_the_model_write_a_query(rig, form):
     answer = rig.ask("books", OWED, form.format(QUERY))
     assert answer["answer"].startswith("owed: 250 [1]") and f"`{QUERY}`" in answer["answer"]
+    assert 'accounts for "owe"' in answer["notes"][0]
     assert (answer["verdict"], answer["generated"], answer["finish"]) == ("unverified", True, "stop")
     assert [c["document"] for c in answer["citations"]] == ["invoices.md"]
     (prompt,) = rig.prompts()
@@ -184,9 +185,8 @@ def test_without_rows_from_the_table_the_model_reads_the_passages(rig, written):
     assert len(rig.prompts()) == 2 and "Result of a program" in rig.prompts()[1]
 
 
-def test_a_query_sees_only_the_rows_that_the_filter_allows(rig):
-    count = "SELECT count(*) AS n FROM invoices"
+def test_no_query_is_asked_for_if_the_filter_hides_rows(rig):
     first = {"must": [{"key": "chunk", "match": {"value": 0}}]}
-    assert rig.ask("books", OWED, count)["answer"].startswith("n: 45 ")
-    answer = rig.ask("books", OWED, count, filter=first)
-    assert 0 < int(answer["answer"].split()[1]) < 45 and "could be read" in answer["answer"]
+    assert rig.ask("books", OWED, "SELECT count(*) AS n FROM invoices")["answer"].startswith("n: 45")
+    rig.ask("books", OWED, "The documents do not say.", filter=first)
+    assert "CREATE TABLE" not in rig.prompts()[0] and "Zander" not in rig.prompts()[0]
