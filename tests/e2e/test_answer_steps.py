@@ -245,11 +245,6 @@ def test_a_row_is_no_total_unless_it_says_so(ask_of):
     assert marked == {True: False, False: True}
 
 
-def test_the_number_of_a_clause_is_set_apart_from_a_no(ask_of):
-    answer = ask_of({"pets.md": "3. Dogs are not allowed in the hall."}, "Are dogs allowed?")
-    assert answer["answer"].startswith('No. The documents say: "3. Dogs')
-
-
 def test_a_german_word_is_not_changed_into_another_one(ask_of):
     files = {"chor.md": "Der Chor darf im Rathaus auftreten. Der Beitrag ist im Januar fällig."}
     assert "understood" not in ask_of(files, "Wie kann ich aus dem Chor austreten?")
@@ -272,17 +267,14 @@ def test_documents_that_disagree_are_both_shown(ask):
     assert "4471" in answer["answer"] and "9020" in answer["answer"]
 
 
-def test_yes_and_no_come_with_their_sentence(ask):
-    answer = ask("Is fishing allowed in the harbour?")
-    assert answer["answer"].startswith("No. ") and "not allowed" in answer["answer"]
-    assert answer["step"] == "entail"
-    assert ask("Can visitors use the showers?")["answer"].startswith("Yes. ")
-
-
-def test_the_yes_of_a_document_is_not_said_twice(ask_of):
-    faq = "# FAQ\n\nIs the library thread-safe?\n\nYes. The library is thread-safe.\n"
-    said = ask_of({"faq.md": faq}, "Is the library thread-safe?")["answer"]
-    assert said.startswith("Yes.") and said.count("Yes") == 1
+def test_only_a_language_model_says_yes_or_no(ask, model_says):
+    question = "Is fishing allowed in the harbour?"
+    answer = ask(question)
+    assert answer["answer"] == "Fishing inside the harbour is not allowed."
+    assert answer["verdict"] == "unverified"
+    model_says("No, fishing inside the harbour is not allowed.")
+    answer = ask(question, effort="auto")
+    assert answer["answer"].startswith("No, ") and answer["verdict"] == "unverified"
 
 
 def test_a_name_leads_to_a_second_document(ask):
@@ -400,7 +392,7 @@ def test_the_models_no_stands_though_its_reason_does_not(ask, model_says):
 def test_a_contradicted_reply_loses_to_the_draft(running, ask, model_says, lead):
     question = "Is fishing allowed in the harbour?"
     model_says(lead, "Yes, fishing inside the harbour is allowed [1].")
-    answer = ask(question, effort="auto")
+    answer = ask(question, effort="thorough")
     assert not answer["generated"] and "withheld" in answer["notes"][0]
     assert answer["answer"].startswith(ask(question)["answer"]) and answer["sentences"]
 
@@ -558,7 +550,8 @@ def test_a_refusal_outweighs_a_likely_draft_and_leaves_the_whole_context(ask, mo
     answer = ask("Can visitors use the showers?", effort="auto")
     prompt = provider.sent("chat/completions")[0]["messages"][-1]["content"]
     assert answer["answer"] == UNSURE
-    assert len(answer["passages"]) == len(re.findall(r"^\[\d+\] ", prompt, re.MULTILINE)) > 5
+    read = re.findall(r"^\[\d+\] (\S+)", prompt, re.MULTILINE)
+    assert [p["document"] for p in answer["passages"][: len(read)]] == read and len(read) > 5
 
 
 def test_the_model_is_asked_however_weak_the_hits_are(ask, model_says):
@@ -583,7 +576,7 @@ def test_a_model_with_the_mode_none_is_not_asked(running, ask, model_says):
 
 
 def test_a_trusted_models_answer_is_verified_if_it_answers(trusted, ask, model_says):
-    model_says("Yes, visitors can use the showers for free [1].")
+    model_says("Visitors can use the showers for free [1].")
     answer = ask("Can visitors use the showers?", effort="auto")
     assert (answer["step"], answer["verdict"]) == ("write", "verified")
     model_says("No, visitors can use the showers for free [1].")

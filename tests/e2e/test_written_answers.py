@@ -3,12 +3,13 @@ test has planned, and the small models are the real ones."""
 
 import json
 import re
+import shutil
 
 import pytest
 from answer_files import FILES
 from hub import Hub
 from provider import Provider, chunk, stream, whole
-from shoald import ALL_ROLES, Shoald, until
+from shoald import ALL_ROLES, BIN, Shoald, link_models, until
 
 UNSURE = "I am not sure of an answer."
 CHECKER = "mdeberta-v3-base-xnli-multilingual-nli-2mil7"
@@ -40,11 +41,10 @@ def reply(text):
 
 
 class Rig:
-    def __init__(self, folder, provider, env=None):
+    def __init__(self, folder, provider, **more):
         self.provider = provider
         args = ["--provider", f"{provider.url},generator=big-chat,billions=3"]
-        self.server = Shoald(folder / "data", roles=ALL_ROLES, kinds=KINDS, args=args, env=env)
-        self.listed = folder / "data.models/models.json"
+        self.server = Shoald(folder / "data", roles=ALL_ROLES, args=args, **more)
 
     def fill(self, **collections):
         server = self.server
@@ -77,10 +77,12 @@ def as_markdown(csv):
 def rig(tmp_path_factory):
     """The English model of entailment also stands in for the multilingual one."""
     with Provider(["big-chat"]) as provider:
-        made = Rig(tmp_path_factory.mktemp("written"), provider)
-        listed = json.loads(made.listed.read_text())
+        folder = tmp_path_factory.mktemp("written")
+        made = Rig(folder, provider, kinds=KINDS)
+        store = folder / "data.models/models.json"
+        listed = json.loads(store.read_text())
         (english,) = (m for m in listed if m["kind"] == "entailment")
-        made.listed.write_text(json.dumps([*listed, {**english, "name": CHECKER}]))
+        store.write_text(json.dumps([*listed, {**english, "name": CHECKER}]))
         with made.server:
             made.fill(
                 notes={**FILES, "shell.md": SHELL}, books={"invoices.md": as_markdown(INVOICES)}
@@ -110,6 +112,15 @@ def test_no_unverified_quote_takes_the_place_of_a_withheld_reply(rig):
     assert "showers" in answer["sources"][0]["quote"]
 
 
+@pytest.mark.parametrize(
+    ("question", "verdict"),
+    [("Summarise harbour.md", "unverified"), ("What is the code of the gate?", "conflicting")],
+)
+def test_a_named_section_and_a_conflict_need_no_model(rig, question, verdict):
+    answer = rig.ask("notes", question)
+    assert answer["verdict"] == verdict and answer["citations"] and not rig.prompts()
+
+
 def test_the_model_is_stopped_at_its_refusal(rig):
     refusal = "The documents do not provide any information about parking a caravan."
     answer = rig.ask("notes", "Where can I park a caravan?", f"{refusal} They are about Norvik.")
@@ -136,8 +147,13 @@ def test_another_language_is_checked_by_its_own_model(rig):
 
 
 def test_that_model_is_fetched_when_an_answer_first_needs_it(tmp_path):
+    link_models(tmp_path / "models", KINDS)  # With --models, nothing is added to them.
+    (tmp_path / "bin").mkdir()
+    (tmp_path / "bin/shoal-extract").symlink_to(BIN.resolve() / "shoal-extract")
     with Provider(["big-chat"]) as provider, Hub({}) as hub:
-        rig = Rig(tmp_path, provider, {"HF_ENDPOINT": hub.url, "SHOALD_WRITER": "on"})
+        env = {"HF_ENDPOINT": hub.url, "SHOALD_WRITER": "on", "SHOALD_MODEL_MEMORY": "8000000000"}
+        rig = Rig(tmp_path, provider, env=env)
+        rig.server.command[0] = str(shutil.copy(BIN / "shoald", tmp_path / "bin"))
         with rig.server:
             rig.fill(notes=FILES)
             assert rig.ask("notes", "I smell, where do I wash?", "Use the showers for free.")
@@ -182,7 +198,7 @@ def test_a_verified_calculation_needs_no_query(rig):
 def test_without_rows_from_the_table_the_model_reads_the_passages(rig, written):
     answer = rig.ask("books", OWED, written, "The documents do not say.")
     assert not answer["generated"] and "SELECT" not in answer["answer"]
-    assert len(rig.prompts()) == 2 and "Result of a program" in rig.prompts()[1]
+    assert "CREATE TABLE" in rig.prompts()[0] and "Result of a program" in rig.prompts()[-1]
 
 
 def test_no_query_is_asked_for_if_the_filter_hides_rows(rig):
