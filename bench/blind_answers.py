@@ -1,4 +1,4 @@
-"""Asks the everyday questions of answers/tuning/ or answers/blind/. Never tune on the latter.
+"""Asks the everyday questions of a set in answers/. Never tune on the set "unseen".
 
     blind_answers.py WORK folders --set SET CLONE..    takes the folders out of their repositories
     blind_answers.py WORK facts RUN --set SET          counts the texts that have a question's fact
@@ -19,13 +19,14 @@ import json
 import re
 import shlex
 import subprocess
+import time
 from collections.abc import Iterator
 from contextlib import contextmanager
 from fnmatch import fnmatch
 from http import HTTPStatus
 from itertools import accumulate, product
 from pathlib import Path
-from statistics import mean
+from statistics import mean, median
 from typing import Any
 from urllib.error import HTTPError
 from urllib.request import Request, urlopen
@@ -45,6 +46,7 @@ COLUMNS = (
 )
 LABELS = ("right", "useful", "useless", "misleading")
 DENIAL = "The documents do not say"
+WRITTEN = "    written by "
 # Timings, scores, paths and the model's name would tell a judge which run a reply is from.
 TELLTALES = re.compile(
     r"^    (embed \d|written by |from the documents, after asking ).*\n?"
@@ -243,8 +245,15 @@ def ask(args: argparse.Namespace) -> None:
     if missing := [q for q in list(args.questions.values())[:: args.every] if q["id"] not in done]:
         with serving(missing, args) as server:
             for question in missing:
+                began = time.monotonic()
                 reply = reply_to(question, client(server, args), args)
-                append(path, {"id": question["id"], "reply": reply})
+                seconds = time.monotonic() - began
+                append(path, {"id": question["id"], "reply": reply, "seconds": seconds})
+    lines = read_json_lines(path)
+    written = [line["seconds"] for line in lines if WRITTEN in line["reply"]]
+    for name, times in ("all replies", [line["seconds"] for line in lines]), ("written", written):
+        if times:
+            say(f"{name}: {len(times)}, in a median of {median(times):.1f} s")
 
 
 def read_run(path: Path, questions: dict[str, Line]) -> list[Line]:

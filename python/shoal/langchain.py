@@ -107,7 +107,7 @@ class ShoalVectorStore(VectorStore):
     def similarity_search_with_score(
         self, query: str, k: int = 4, *, filter: Filter | None = None, **more: Any
     ) -> list[tuple[Document, float]]:
-        """With how likely each passage answers the query, from 0 to 1."""
+        """With the relevance of each passage, from 0 to 1."""
         passages = self._search(query, k, filter)
         return list(zip(self._documents(passages), (p.relevance for p in passages)))
 

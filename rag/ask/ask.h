@@ -6,14 +6,15 @@
  *     compute      a cell of a table, or a calculation (rag/compute/compute.h)
  *     points       the section or list that the question names (section.h)
  *     read         the passages' own sentences (read.h, hop.h, combine.h, rival.h)
- *     write        a language model's sentences, each with its citation or mark (judge.h)
+ *     write        a language model's query for a table (write_query.h), or its sentences, each
+ *                  with its citation or mark (judge.h)
  *
  * A quote of some numbered steps gets the others (section.h). Each question of a message goes
  * through the steps up to "read" by itself.
  *
- * Each step that can answer makes a draft with a confidence. A language model is asked if the
- * effort allows it, unless the draft is a verified quote or calculation. Below a confidence
- * (rag/calibration.h) the answer abstains. The best hits are its sources in any case.
+ * Each step that can answer makes a draft with a confidence. writer.c decides whether a language
+ * model is asked. Below a confidence (rag/calibration.h) the answer abstains. The best hits are its
+ * sources in any case.
  *
  * Threads: any; ask_run blocks until the answer has ended. */
 #ifndef SHOAL_RAG_ASK_ASK_H

@@ -50,16 +50,12 @@ static bool is_strict(const struct judge *c)
     return !c->is_trusted && c->run->request->effort == ASK_EFFORT_AUTO && !c->run->is_json;
 }
 
-/* Leaves out the rest of the reply, and takes back what is held. Where a small model has found no
- * answer with support, an unverified quote is mostly beside the point too. */
+/* Leaves out the rest of the reply, and takes back what is held. */
 static void withhold(struct judge *c)
 {
     struct answer_run *a = c->run;
     if (a->is_held) {
         a->text.len = a->out->sentences_len = 0;
-    }
-    if (is_strict(c) && a->text.len == 0 && a->draft.step != ANSWER_STEP_COMPUTE) {
-        a->draft_min = calibration.fitted.verified_min;
     }
     c->is_over = a->has_left_out = true;
 }
@@ -229,12 +225,31 @@ enum shoal_err judge_end(struct judge *c, bool is_cut)
     return rc;
 }
 
+/* Where a small model has found no answer with support, an unverified quote is mostly beside the
+ * point too, unless the model has written the words that the reader has found in it. */
+static enum shoal_err doubt_quote(struct judge *c)
+{
+    struct answer_run *a = c->run;
+    const struct evidence *read = &a->draft.evidence;
+    bool agrees = false;
+    if (read->words.len > 0) {
+        TRY(verify_has_words(buf_slice(&c->written), read->words, &c->arena, &agrees));
+    }
+    if (!agrees && a->draft.step != ANSWER_STEP_COMPUTE) {
+        a->draft_min = calibration.fitted.verified_min;
+    }
+    return SHOAL_OK;
+}
+
 enum shoal_err judge_conclude(struct judge *c, bool *passes)
 {
     struct answer_run *a = c->run;
     const struct slice written = line_trim(buf_slice(&c->written));
     if (is_strict(c) && !a->message.is_free && a->text.len > 0 && a->out->sentences_len == 0) {
         withhold(c);
+    }
+    if (is_strict(c) && a->has_left_out && a->text.len == 0) {
+        TRY(doubt_quote(c));
     }
     const bool is_all_layout = a->text.len > 0 && a->out->sentences_len == 0 && !c->has_talk;
     enum shoal_err rc = is_all_layout ? marking_add(a, 0, a->text.len,

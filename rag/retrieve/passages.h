@@ -38,7 +38,7 @@ struct passage {
     struct point_id id;
     float score;           /* cosine of its vector and the question's */
     float similarity;      /* the score on one scale for all embedders (fingerprint_rescale) */
-    float relevance;       /* 0..1: how likely it answers the question; falls along the list */
+    float relevance;       /* 0..1: how well it fits the question; falls along the list */
     bool is_ocr;           /* OCR has read it from a picture, so letters may be wrong. */
     bool is_by_words;      /* It or the question has no vector, so it has no score. */
     bool is_uncited;       /* It is among the citations only to keep their numbers in a row. */

@@ -144,7 +144,7 @@ def test_a_sentence_that_compares_them_is_the_answer(server):
     body = {"question": "Does a trip with the Otter take longer than one with the Heron?"}
     answer = server.ok("POST", "/v1/collections/docs/ask?trace=true", body, timeout=scaled(120))
     sentence = "A trip with the Otter takes longer than one with the Heron."
-    assert answer["answer"] == f"Yes. {sentence}"
+    assert answer["answer"] == sentence
 
 
 def test_what_is_compared_and_in_no_document_leaves_the_sources(server):

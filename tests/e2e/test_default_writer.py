@@ -72,9 +72,11 @@ def test_a_chat_begins_the_download_and_the_small_model_serves_until_it_ends(use
     with console(user) as post:
         assert writer(post) == "small"
         until(hub.weights_asked.is_set)
-        answer = post("/v1/collections/{}/ask", question=HARBOUR, instructions="Hurry")["result"]
+        reply = post("/v1/collections/{}/ask", question=HARBOUR, instructions="Hurry")
+        answer = reply["result"]
         assert answer["awaits_model"] and not answer["generated"] and answer["sources"]
-        assert NAME in str(answer["notes"]) + answer.get("warning", "") and writer(post) == "small"
+        assert "is being fetched" in answer["answer"] and NAME not in answer["answer"]
+        assert NAME in reply["warning"] and writer(post) == "small"
         hub.weights_given.set()
         until(lambda: writer(post) == NAME)
     hub.asked.clear()

@@ -112,6 +112,14 @@ def test_no_unverified_quote_takes_the_place_of_a_withheld_reply(rig):
     assert "showers" in answer["sources"][0]["quote"]
 
 
+def test_a_quote_stands_if_the_withheld_reply_has_its_answer(rig):
+    question = "Who built Selma in 2001?"
+    assert rig.ask("notes", question, effort="quick")["verdict"] == "unverified"
+    assert rig.ask("notes", question, "Harland built it.")["abstained"]
+    answer = rig.ask("notes", question, "Westfjord Marine built it together with Harland.")
+    assert "in 1998" in answer["answer"] and not answer["generated"]
+
+
 @pytest.mark.parametrize(
     ("question", "verdict"),
     [("Summarise harbour.md", "unverified"), ("What is the code of the gate?", "conflicting")],
