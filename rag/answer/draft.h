@@ -20,9 +20,9 @@ struct answer_draft {
     struct evidence evidence;
     struct slice note; /* what makes it less than it seems; may be empty */
     bool is_conflict;
-    bool is_named_section; /* It quotes what the question names, which no small model tells better. */
-    bool has_computed;    /* It answers several questions, and not all of them by quotes. */
-    bool is_unverifiable; /* What a language model writes in its place is not verified either. */
+    bool is_named_section; /* It quotes what the question names, and so leads. */
+    bool has_computed;     /* It answers several questions, and not all of them by quotes. */
+    bool is_unverifiable;  /* What a language model writes in its place is not verified either. */
 };
 
 /* Makes an empty draft with a copy of the passages. SHOAL_ENOMEM. */

@@ -235,6 +235,18 @@ static void doubt_partial(struct answer_run *a)
     }
 }
 
+static bool would_help(const struct answer *out, const struct served_model *m)
+{
+    if (strcmp(m->name, MULTILINGUAL_CHECKER) == 0) {
+        return !m->is_on_demand && !out->passages.is_english &&
+               out->generation.generated_tokens > 0;
+    }
+    const bool is_for_english = m->kind != MODEL_RERANKER ||
+                                strcmp(m->name, calibration.multilingual_reranker) != 0;
+    return m->kind != MODEL_EMBEDDER && m->kind != MODEL_GENERATOR &&
+           is_for_english == out->passages.is_english;
+}
+
 /* An answer is worse while a model that would have read the passages is still on its way. */
 static enum shoal_err note_download(struct answer_run *a)
 {
@@ -244,14 +256,7 @@ static enum shoal_err note_download(struct answer_run *a)
         return SHOAL_ENOMEM;
     }
     for (const struct served_model *m = list; m < list + len; m++) {
-        const bool is_for_english = m->kind != MODEL_RERANKER ||
-                                    strcmp(m->name, calibration.multilingual_reranker) != 0;
-        const bool is_missed = strcmp(m->name, MULTILINGUAL_CHECKER) == 0
-                                   ? !m->is_on_demand && !a->out->passages.is_english &&
-                                         a->out->generation.generated_tokens > 0
-                                   : m->kind != MODEL_EMBEDDER && m->kind != MODEL_GENERATOR &&
-                                         is_for_english == a->out->passages.is_english;
-        if (!served_model_has_file(m) && is_missed) {
+        if (!served_model_has_file(m) && would_help(a->out, m)) {
             char text[sizeof(m->name) + sizeof(m->fetch) + 96];
             (void)snprintf(text, sizeof(text),
                            "(This answer was made without the model %s, which would make it "

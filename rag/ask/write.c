@@ -337,11 +337,12 @@ static enum shoal_err write_from_passages(struct answer_run *a, const struct que
     return rc;
 }
 
-/* A trusted model has SQL among its tools. */
+/* A trusted model has SQL among its tools, and rows would follow no instructions. */
 enum shoal_err answer__write(struct answer_run *a, struct errbuf *why)
 {
     const struct query_context ctx = context_of_writer(a);
-    if (a->table.series.len > 0 && !a->has_several && !answer__is_trusted(&a->writer)) {
+    if (a->table.series.len > 0 && !a->has_several && a->request->instructions.len == 0 &&
+        !answer__is_trusted(&a->writer)) {
         struct sources *rows = arena_array(a->ctx->arena, 1, sizeof(*rows));
         TRY_ALLOC(rows);
         TRY(write_query(a, &ctx, rows, why));

@@ -12,6 +12,7 @@
 
 #define QUERY_TOKENS_MAX 160
 #define ROWS_MAX 40
+#define ROWS_TOKENS_MAX 4000
 #define FENCE "```"
 #define REFUSAL "NONE"
 #define INSTRUCTION                                                                               \
@@ -113,7 +114,7 @@ static enum shoal_err ask_for_query(struct answer_run *a, const struct query_con
 }
 
 static enum shoal_err note_query(struct answer_run *a, struct slice query,
-                                 const struct sql_result *result)
+                                 const struct sql_result *result, bool is_cut)
 {
     SCOPED(buf_release) struct buf note = buf_make(ANSWER_BYTES_MAX);
     SCOPED(json_free) struct json_doc *warnings = NULL;
@@ -128,8 +129,8 @@ static enum shoal_err note_query(struct answer_run *a, struct slice query,
         (void)buf_printf(&note, ". Check that it accounts for \"%.*s\"", (int)a->table.word.len,
                          a->table.word.data);
     }
-    if (result->is_truncated) {
-        (void)buf_printf(&note, ". It has more than these %d rows", ROWS_MAX);
+    if (result->is_truncated || is_cut) {
+        (void)buf_append_str(&note, ". This is only a part of its result");
     }
     for (struct json_iter it = json_iter(json_root(warnings)); json_next(&it, NULL, &v);) {
         if (json_string(v, &text)) {
@@ -171,14 +172,14 @@ static enum shoal_err run_query(struct answer_run *a, struct slice query, struct
     s->context.passages = *a->draft.passages;
     s->context.passages.len = 0;
     s->context.out = &unread;
-    s->context.tokens_max = UINT32_MAX;
+    s->context.tokens_max = ROWS_TOKENS_MAX;
     const enum shoal_err added = sources_add_rows(s, &result);
     s->context.out = NULL;
     TRY(added);
     if (s->context.passages.len == 0) {
         return SHOAL_OK;
     }
-    TRY(note_query(a, query, &result));
+    TRY(note_query(a, query, &result, s->context.has_cut));
     return say_rows(a, s);
 }
 

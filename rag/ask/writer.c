@@ -68,8 +68,8 @@ static bool draft_leads(const struct answer_run *a)
     const struct answer_draft *d = &a->draft;
     const struct ask_request *r = a->request;
     const bool is_verified = d->confidence >= calibration.fitted.verified_min;
-    return (is_verified || d->is_conflict || d->is_named_section) && r->effort == ASK_EFFORT_AUTO && r->instructions.len == 0 &&
-           r->question.len <= ASK_QUESTION_MAX;
+    return (is_verified || d->is_conflict || d->is_named_section) && r->effort == ASK_EFFORT_AUTO &&
+           r->instructions.len == 0 && r->question.len <= ASK_QUESTION_MAX;
 }
 
 /* A rule is as sure of a question that it has misread. So a model with tools, which can do better,

@@ -214,3 +214,16 @@ def test_no_query_is_asked_for_if_the_filter_hides_rows(rig):
     assert rig.ask("books", OWED, "SELECT count(*) AS n FROM invoices")["answer"].startswith("n: 45")
     rig.ask("books", OWED, "The documents do not say.", filter=first)
     assert "CREATE TABLE" not in rig.prompts()[0] and "Zander" not in rig.prompts()[0]
+
+
+def test_a_long_result_is_cut_and_says_so(rig):
+    for columns, rows in ("invoice", 41), ("hex(zeroblob(400)) AS wide", 30):
+        answer = rig.ask("books", OWED, f"SELECT {columns} FROM invoices LIMIT {rows}")
+        assert answer["generated"] and "only a part of its result" in answer["notes"][0]
+    short = rig.ask("books", OWED, "SELECT invoice FROM invoices LIMIT 40")
+    assert "only a part" not in short["answer"] and "invoice: 2039" in short["answer"]
+
+
+def test_instructions_get_a_written_answer_in_place_of_rows(rig):
+    rig.ask("books", OWED, "The documents do not say.", instructions="Answer in German.")
+    assert "CREATE TABLE" not in "".join(rig.prompts()) and len(rig.prompts()) == 1
