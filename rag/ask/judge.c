@@ -252,19 +252,19 @@ enum shoal_err judge_conclude(struct judge *c, bool *passes)
         TRY(doubt_quote(c));
     }
     const bool is_all_layout = a->text.len > 0 && a->out->sentences_len == 0 && !c->has_talk;
-    enum shoal_err rc = is_all_layout ? marking_add(a, 0, a->text.len,
-                                                    &(struct verification){ .is_unchecked = true })
-                                      : SHOAL_OK;
+    if (is_all_layout) {
+        TRY(marking_add(a, 0, a->text.len, &(struct verification){ .is_unchecked = true }));
+    }
     struct trace_step *entry = answer__trace(
         a, ANSWER_STEP_WRITE, "%s read %zu passages, and wrote: %.*s", a->writer.name,
         c->passages_len, (int)written.len, written.data);
     *passes = false;
-    a->out->is_generated = rc == SHOAL_OK && a->text.len > 0;
-    if (rc != SHOAL_OK || a->out->sentences_len == 0) {
-        return rc;
+    a->out->is_generated = a->text.len > 0;
+    if (a->out->sentences_len == 0) {
+        return SHOAL_OK;
     }
     a->draft.cited_len = c->passages_len;
     a->lacks_some |= a->has_several && a->has_left_out;
-    rc = marking_note(a);
-    return rc == SHOAL_OK ? answer__weigh_written(a, entry, passes, c->why) : rc;
+    TRY(marking_note(a));
+    return answer__weigh_written(a, entry, passes, c->why);
 }

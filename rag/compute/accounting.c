@@ -74,14 +74,15 @@ term_set accounting_left_over(const struct planner_input *in, const struct link_
         const struct word_token *word = &q->tokens[term];
         bool is_left = has_records && (bit & (found->in_values | found->are_values)) != 0;
         const bool is_money = q->roles[term] == ROLE_MONEY;
+        const bool is_kind_of_money = is_money && lexicon_place(q->language, LIST_ANY_AMOUNT,
+                                                                token_slice(word)) == 0;
+        /* Money that "came in" may be only that of some rows, as money that is owed. */
+        const bool moves_money = q->roles[term] == ROLE_LIGHT &&
+                                 query->aggregate == AGGREGATE_SUM &&
+                                 (unused & terms_with(q, ROLE_MONEY)) != 0;
         if (is_money && is_unit(q, term)) {
             is_left = !has_currency(in, query, word);
-        } else if (is_money && has_records &&
-                   lexicon_place(q->language, LIST_ANY_AMOUNT, token_slice(word)) == 0) {
-            is_left |= has_ignored_categories(in->table, query);
-        } else if (q->roles[term] == ROLE_LIGHT && has_records &&
-                   query->aggregate == AGGREGATE_SUM && (unused & terms_with(q, ROLE_MONEY)) != 0) {
-            /* Money that "came in" may be only that of some rows. */
+        } else if (has_records && (is_kind_of_money || moves_money)) {
             is_left |= has_ignored_categories(in->table, query);
         }
         left_over |= is_left ? bit : 0;

@@ -28,7 +28,9 @@ INVOICES = "Invoice,Customer,Status,Amount\n" + "".join(
     )
 )
 OWED = "How much does Alder Hotel owe?"
-QUERY = "SELECT sum(amount) AS owed FROM invoices WHERE customer = 'Alder Hotel' AND status = 'open'"
+QUERY = (
+    "SELECT sum(amount) AS owed FROM invoices WHERE customer = 'Alder Hotel' AND status = 'open'"
+)
 SHELL = (
     "# Notes\n\nMost shells have special characters, such as the hash sign. An unquoted one "
     "begins a comment. The program never gets what stands behind it.\n"
@@ -176,7 +178,7 @@ def test_a_word_that_the_planner_lacks_makes_the_model_write_a_query(rig, form):
     answer = rig.ask("books", OWED, form.format(QUERY))
     assert answer["answer"].startswith("owed: 250 [1]") and f"`{QUERY}`" in answer["answer"]
     assert 'accounts for "owe"' in answer["notes"][0]
-    assert (answer["verdict"], answer["generated"], answer["finish"]) == ("unverified", True, "stop")
+    assert answer["generated"] and (answer["verdict"], answer["finish"]) == ("unverified", "stop")
     assert [c["document"] for c in answer["citations"]] == ["invoices.md"]
     (prompt,) = rig.prompts()
     assert "status TEXT, -- one of 'paid', 'open'" in prompt and prompt.endswith(OWED)
@@ -211,7 +213,8 @@ def test_without_rows_from_the_table_the_model_reads_the_passages(rig, written):
 
 def test_no_query_is_asked_for_if_the_filter_hides_rows(rig):
     first = {"must": [{"key": "chunk", "match": {"value": 0}}]}
-    assert rig.ask("books", OWED, "SELECT count(*) AS n FROM invoices")["answer"].startswith("n: 45")
+    count = "SELECT count(*) AS n FROM invoices"
+    assert rig.ask("books", OWED, count)["answer"].startswith("n: 45 ")
     rig.ask("books", OWED, "The documents do not say.", filter=first)
     assert "CREATE TABLE" not in rig.prompts()[0] and "Zander" not in rig.prompts()[0]
 
