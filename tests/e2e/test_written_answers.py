@@ -4,6 +4,7 @@ test has planned, and the small models are the real ones."""
 import json
 import re
 import shutil
+import subprocess
 
 import pytest
 from answer_files import FILES
@@ -230,3 +231,13 @@ def test_a_long_result_is_cut_and_says_so(rig):
 def test_instructions_get_a_written_answer_in_place_of_rows(rig):
     rig.ask("books", OWED, "The documents do not say.", instructions="Answer in German.")
     assert "CREATE TABLE" not in "".join(rig.prompts()) and len(rig.prompts()) == 1
+
+
+def test_a_pipe_gets_the_whole_context_if_there_is_no_answer(rig):
+    question = "Where can I park a caravan?"
+    answer = rig.ask("notes", question, "The documents do not say.")
+    rig.provider.plan("chat/completions", reply("The documents do not say."))
+    command = [BIN / "shoal", "--url", f"http://{rig.server.http}", "ask", "notes", question]
+    out = subprocess.run(command, capture_output=True, text=True, check=True).stdout
+    assert len(re.findall(r"^- ", out, re.MULTILINE)) >= len(answer["passages"]) > 3
+    assert answer["passages"][-1]["text"].splitlines()[-1] in out

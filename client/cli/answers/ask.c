@@ -157,7 +157,7 @@ static void print_sources(struct printed_answer *a, const char *heading)
     }
 }
 
-/* Without the model's answer, people get the rest of what it has read. */
+/* Without the model's answer, the rest of the context is shown. */
 static void print_context(struct printed_answer *a)
 {
     const char *before = "\nFurther passages:\n";
@@ -167,7 +167,15 @@ static void print_context(struct printed_answer *a)
             is_source |= slice_equal(cli_text(a->sources.list[k].place, "id", ""),
                                      cli_text(a->passages.list[i].place, "id", ""));
         }
-        before = !is_source && print_hit(a, a->passages.list[i], before, "") ? "\n" : before;
+        if (is_source) {
+            continue;
+        }
+        if (a->is_terminal) {
+            before = print_hit(a, a->passages.list[i], before, "") ? "\n" : before;
+        } else {
+            (void)print_hit(a, a->passages.list[i], "", "- ");
+            cli_print(a->passages.list[i].place, "[{quote}|    \"{text}\"\n]");
+        }
     }
 }
 
@@ -379,7 +387,7 @@ static void print_end(struct printed_answer *a, struct json_value v)
         skip_needless_sources(a, json_has_string(v, "verdict", "verified"));
     }
     print_sources(a, leads_with_passage ? "\nOther sources:\n" : "\nSources:\n");
-    if (a->is_terminal && a->found[1] != NULL && json_is_true(v, "abstained")) {
+    if (a->found[1] != NULL && json_is_true(v, "abstained")) {
         print_context(a);
     }
     if (a->is_verbose) {
