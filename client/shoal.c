@@ -558,7 +558,14 @@ int shoal_ask_with(struct shoal *db, const char *collection, const char *json_re
                    uint32_t flags, bool (*event)(void *arg, const char *json), void *arg, char *why)
 {
     struct errbuf err = { 0 };
-    const char *route = (flags & SHOAL_ASK_TRACE) != 0 ? "/ask?trace=true" : "/ask";
+    char route[sizeof("/ask&trace=true&timeout=4294967295")];
+    const size_t len = slice_put(
+        route, sizeof(route), 0,
+        slice_from_str((flags & SHOAL_ASK_TRACE) != 0 ? "/ask&trace=true" : "/ask"));
+    if ((flags & SHOAL_ASK_DEADLINE) != 0) {
+        const unsigned seconds = db->timeout_ms < 1000 ? 1 : db->timeout_ms / 1000;
+        (void)snprintf(route + len, sizeof(route) - len, "&timeout=%u", seconds);
+    }
     char path[3 + HANDLE_PATH_MAX] = "/v1";
     enum shoal_err rc = handle__read_path(path + 3, collection, route, handle__reading(db), &err);
     if (rc != SHOAL_OK) {

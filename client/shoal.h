@@ -275,7 +275,10 @@ enum shoal_ask_flag {
     SHOAL_ASK_TRACE = 1, /* as shoal_ask_traced */
     /* `event` is also called with NULL, about once a second or more often, so that it can cancel an
      * answer whose model is silent. */
-    SHOAL_ASK_POLL = 2
+    SHOAL_ASK_POLL = 2,
+    /* The handle's timeout, in whole seconds, holds for the whole answer, and not only for a
+     * silence of the server. A language model that is too slow then leaves the passages. */
+    SHOAL_ASK_DEADLINE = 4
 };
 
 /* shoal_ask() with flags, or-ed. */

@@ -6,6 +6,7 @@
 #include "slm/hub/ready_files.h"
 #include "slm/model_memory.h"
 
+#define DEFAULT_WRITER_NAME "granite-3.3-2b-instruct"
 #define DEFAULT_WRITER_SOURCE GRANITE_SOURCE
 /* With less memory for all models together, a worker does without it. */
 #define DEFAULT_WRITER_MEMORY_MIN UINT64_C(4000000000)

@@ -173,6 +173,17 @@ void model_fit_choose(const struct model_fit_config *config, struct models *mode
     bound_generator(&c);
 }
 
+void model_fit_exclude(const char *name, struct models *models, struct model_fit *out)
+{
+    const struct listed_model *listed = store_find_name(models, name);
+    if (listed != NULL) {
+        leave_out(&(struct choice){ .models = models, .fit = out },
+                  (size_t)(listed - models->files));
+    } else {
+        (void)slice_put(out->left_out[out->len++], sizeof(*out->left_out), 0, slice_from_str(name));
+    }
+}
+
 bool model_fit_leaves_out(const struct model_fit *fit, const char *name)
 {
     for (size_t i = 0; fit != NULL && i < fit->len; i++) {

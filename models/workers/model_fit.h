@@ -28,7 +28,7 @@ struct model_fit_config {
 
 /* What was left out. Starts zeroed. */
 struct model_fit {
-    char left_out[MODELS_MAX][MODEL_NAME_MAX + 1];
+    char left_out[MODELS_MAX + 1][MODEL_NAME_MAX + 1];
     size_t len;
 };
 
@@ -39,6 +39,9 @@ uint64_t model_fit_budget(void);
  * and logs each change. A context that is set stays as it is. */
 void model_fit_choose(const struct model_fit_config *config, struct models *models,
                       struct generator_config *generator, struct model_fit *out);
+
+/* Leaves a model out whatever the memory, also if it is pulled later. */
+void model_fit_exclude(const char *name, struct models *models, struct model_fit *out);
 
 bool model_fit_leaves_out(const struct model_fit *fit, const char *name); /* `fit` may be NULL. */
 

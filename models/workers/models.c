@@ -119,8 +119,7 @@ static void add_checker(struct models *m)
 
 enum shoal_err models_add_writer(struct models *m, struct errbuf *why)
 {
-    char name[MODEL_NAME_MAX + 1];
-    (void)pull_name(DEFAULT_WRITER_SOURCE, name);
+    const char *name = DEFAULT_WRITER_NAME;
     for (struct listed_model *f = m->files; f < m->files + m->len; f++) {
         f->is_on_demand |= f->kind == MODEL_GENERATOR;
     }

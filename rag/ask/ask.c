@@ -298,6 +298,7 @@ static enum shoal_err note_trouble(struct answer_run *a)
         a->out->cause = arena_strndup(a->ctx->arena, a->model_trouble.text,
                                       strlen(a->model_trouble.text));
         TRY_ALLOC(a->out->cause);
+        a->out->generation.model[0] = a->out->generation.place[0] = '\0';
         return note(a, "(No language model has written this, since a model is being fetched.)");
     }
     return note_error(a,

@@ -12,7 +12,7 @@
 #include <inttypes.h>
 #include <string.h>
 
-/* A model that an answer can do without leaves this share of the time, but no more than so long. */
+/* A model leaves this share of the time, but no more than so long. */
 #define SPARED_SHARE 4u
 #define SPARED_NS_MAX UINT64_C(5000000000)
 #define PREAMBLE_BYTES_MAX 400
@@ -214,6 +214,10 @@ static enum shoal_err end_at_provider(struct model_writing *w, enum shoal_err rc
     const bool is_filtered = strcmp(g->finish, "content_filter") == 0;
     if (rc != SHOAL_OK) {
         (void)err_repeat(&a->model_trouble, rc, w->why);
+        if (rc == SHOAL_ETIMEOUT && a->writer.provider[0] == '\0') {
+            (void)err_set(&a->model_trouble, rc, "%s needs longer than the request's timeout",
+                          a->writer.name);
+        }
         budget_forget_refusal(a->ctx->budget);
         err_clear(w->why);
     }
@@ -241,8 +245,7 @@ static struct query_context context_of_writer(const struct answer_run *a)
 {
     struct query_context ctx = *a->ctx;
     const uint64_t begun_ns = answer__now_ns(a);
-    const bool is_optional = a->request->effort == ASK_EFFORT_AUTO;
-    if ((is_optional || a->writer.provider[0] != '\0') && begun_ns < ctx.deadline_ns) {
+    if (begun_ns < ctx.deadline_ns) {
         const uint64_t spared_ns = (ctx.deadline_ns - begun_ns) / SPARED_SHARE;
         ctx.deadline_ns -= spared_ns < SPARED_NS_MAX ? spared_ns : SPARED_NS_MAX;
     }
@@ -263,9 +266,10 @@ static enum shoal_err generate(struct model_writing *w, const struct query_conte
     }
     const bool is_unreached = model->provider[0] != '\0' &&
                               (rc == SHOAL_EUNAVAILABLE || rc == SHOAL_ETOOBIG);
-    /* A worker's failure is the request's only if its model was demanded and has taken no step. */
+    /* A worker's failure is the request's only if its model was demanded, has taken no step and is
+     * not just slow. */
     const bool is_spared = rc != SHOAL_OK &&
-                           (is_optional ||
+                           (is_optional || rc == SHOAL_ETIMEOUT ||
                             (a->request->instructions.len > 0 && answer_draft_answers(&a->draft)) ||
                             (w->loop != NULL && w->loop->rounds > 0));
     if ((a->out->generation.is_at_provider || is_unreached || is_spared) && rc != SHOAL_ENOMEM &&

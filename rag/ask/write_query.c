@@ -125,7 +125,10 @@ static enum shoal_err note_query(struct answer_run *a, struct slice query,
                                 "asked: `");
     clean_line(query, &note);
     (void)buf_append_str(&note, "`");
-    if (a->table.word.len > 0) {
+    /* A follow-up has rightly dropped some words of the question before it. */
+    const struct slice asked = a->request->question;
+    if (a->table.word.len > 0 &&
+        memmem(asked.data, asked.len, a->table.word.data, a->table.word.len) != NULL) {
         (void)buf_printf(&note, ". Check that it accounts for \"%.*s\"", (int)a->table.word.len,
                          a->table.word.data);
     }

@@ -66,6 +66,10 @@ enum shoal_err process_open_generator(struct process *p, struct errbuf *why)
     const bool has_writer = wants_default_writer(o->config);
     TRY(gpu_choose(config_string(o->config, "gpu"), why));
     TRY(has_writer ? models_add_writer(&r->models, why) : SHOAL_OK);
+    if (strcmp(config_string(o->config, "writer"), "off") == 0 &&
+        config_string(o->config, "model") == NULL) {
+        model_fit_exclude(DEFAULT_WRITER_NAME, &r->models, &r->fit);
+    }
     TRY(models_add_embedder(config_string(o->config, "document-embedder"), &r->models, why));
     if (memory_bytes == 0 && !gpu_in_use()) {
         const struct model_fit_config fit = {

@@ -66,7 +66,7 @@ def ask(server, question, **more):
     for sentence in answer["sentences"]:  # each in its place, and said by what it cites
         assert sentence["text"] in answer["answer"]
         cited = f"{sentence['text']} [{sentence['passage']}]"
-        assert cited in answer["answer"] or answer["step"] in ("read", "entail")
+        assert cited in answer["answer"] or answer["step"] == "read"
         assert sentence["supported"] == (answer["verdict"] == "verified")
         text = answer["passages"][sentence["passage"] - 1]["text"]
         assert sentence["quote"] in text

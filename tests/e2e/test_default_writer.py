@@ -16,7 +16,7 @@ from test_folder import HARBOUR, User
 WRITER = "ibm-granite/granite-3.3-2b-instruct"
 NAME = "granite-3.3-2b-instruct"
 ASK = ("ask", "./notes", HARBOUR)
-FETCHED_ONCE = "the language model that writes answers is fetched once"
+FETCHED_ONCE = "a model for written answers is fetched once"
 
 
 @pytest.fixture
@@ -75,7 +75,7 @@ def test_a_chat_begins_the_download_and_the_small_model_serves_until_it_ends(use
         reply = post("/v1/collections/{}/ask", question=HARBOUR, instructions="Hurry")
         answer = reply["result"]
         assert answer["awaits_model"] and not answer["generated"] and answer["sources"]
-        assert "is being fetched" in answer["answer"] and NAME not in answer["answer"]
+        assert "is being fetched" in answer["answer"] and NAME not in str(answer)
         assert NAME in reply["warning"] and writer(post) == "small"
         hub.weights_given.set()
         until(lambda: writer(post) == NAME)
@@ -84,6 +84,7 @@ def test_a_chat_begins_the_download_and_the_small_model_serves_until_it_ends(use
         user.run("config", "set", "writer", mode)
         with console(user) as post:
             assert writer(post) == expected
+        assert (NAME in user.run(*ASK, "--effort", "thorough", "--json")[0]) == (mode == "on")
     assert not hub.asked
 
 

@@ -36,7 +36,7 @@ CASES = [
     ({"answers": ["Ada"], "documents": ["notes/port.md", "b"]}, answer("Bob."), "read"),
     ({"answers": ["Ada"], "documents": ["port.md", "b"], "kind": "two-hops"}, REFUSAL, "retrieve"),
     ({"answers": ["12"]}, answer("13", "compute"), "compute"),
-    ({"answers": ["no"]}, answer("Yes, no doubt.", "entail"), "entail"),
+    ({"answers": ["no"]}, answer("Yes, no doubt.", "write"), "write"),
     ({"id": 7}, answer("Red."), "read"),
 ]
 

@@ -192,7 +192,6 @@ REPLIES = {
     "refuses": reply(UNSURE, writing=True, unsure=True),
     "fails": reply("There is no answer, since the language model has failed."),
     "quotes": reply(GATE, GATE, unsure=True),
-    "guesses": reply(f"No. {GATE}", f"No. {GATE}", step="entail", unsure=True),
     "is sure": reply(GATE, GATE, verdict="verified"),
     "adds up": reply(f"{GATE} [1]\n\nSum of Fee: 245 [2]", GATE,
                      sentences=[{"text": "Sum of Fee: 245", "passage": 2, "cells": [{}]}]),
@@ -275,8 +274,8 @@ def test_an_unsure_reply_leads_with_the_best_passage(shell, earlier):
 
 
 @pytest.mark.parametrize(("question", "first", "wanted"), [
-    ("refuses", "Sources:", "not a verified answer"), ("fails", "a:3", "model has failed"),
-    ("quotes", "[1] b:3", "not a verified answer)"), ("guesses", "[1] b:3", "it suggests no)"),
+    ("refuses", "Sources:", "no answer was confirmed"), ("fails", "a:3", "model has failed"),
+    ("quotes", "[1] b:3", "not a verified answer)"),
     ("is sure", GATE, "\n[1] b:3\n"), ("adds up", f"{GATE} [1]", "Sum of Fee: 245")])
 def test_no_reply_has_an_apology_a_percentage_or_a_repeat(shell, earlier, question, first, wanted):
     shown = shell.shown(*earlier, "ask", "town", question)

@@ -9,8 +9,8 @@ import subprocess
 import pytest
 from answer_files import FILES
 from hub import Hub
-from provider import Provider, chunk, stream, whole
-from shoald import ALL_ROLES, BIN, Shoald, link_models, until
+from provider import Provider, chunk, silence, stream, whole
+from shoald import ALL_ROLES, BIN, Shoald, link_models, scaled, until
 
 UNSURE = "I am not sure of an answer."
 CHECKER = "mdeberta-v3-base-xnli-multilingual-nli-2mil7"
@@ -241,3 +241,13 @@ def test_a_pipe_gets_the_whole_context_if_there_is_no_answer(rig):
     out = subprocess.run(command, capture_output=True, text=True, check=True).stdout
     assert len(re.findall(r"^- ", out, re.MULTILINE)) >= len(answer["passages"]) > 3
     assert answer["passages"][-1]["text"].splitlines()[-1] in out
+
+
+@pytest.mark.parametrize("way", ["http", "nng"])
+def test_a_timeout_of_the_command_leaves_the_passages(rig, way):
+    rig.provider.plan("chat/completions", silence)
+    url = f"http://{rig.server.http}" if way == "http" else rig.server.nng.replace("tcp", "shoal")
+    command = [BIN / "shoal", "--url", url, "ask", "notes", "Where can I park a caravan?"]
+    command += ["--timeout", f"{scaled(4):.0f}s"]
+    done = subprocess.run(command, capture_output=True, text=True, check=True, timeout=scaled(40))
+    assert "No language model has written this" in done.stdout and "\n- " in done.stdout

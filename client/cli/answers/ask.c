@@ -35,8 +35,9 @@ enum shoal_err ask_send(const struct cli *cli, const struct json_kv *question,
                    cli_option(cli, "effort", "effort"), search_tuning(cli), cli_shard_key(cli),
                    cli_filter(cli)));
     TRY_ALLOC(buf_cstr(&body));
-    const int status = (config_bool(cli->options, "trace") ? shoal_ask_traced : shoal_ask)(
-        cli->db, cli->words[0], body.data, event, arg, text);
+    const uint32_t flags = (config_bool(cli->options, "trace") ? SHOAL_ASK_TRACE : 0U) |
+                           (config_is_set(cli->options, "timeout") ? SHOAL_ASK_DEADLINE : 0U);
+    const int status = shoal_ask_with(cli->db, cli->words[0], body.data, flags, event, arg, text);
     return status == SHOAL_E_OK ? SHOAL_OK
                                 : err_receive(why, (enum shoal_err)status, slice_from_str(text));
 }
@@ -345,24 +346,24 @@ static void print_best_passages(struct printed_answer *a, struct json_value done
     }
 }
 
-/* Of the text there remain a guess of yes or no, the reason for a failure, and the notes. */
+/* Of the text there remain the reason for a failure, and the notes. */
 static void print_unsure(struct printed_answer *a, struct json_value done)
 {
     const struct slice text = buf_slice(&a->said);
     const bool has_reason = json_is_true(done, "abstained") && !json_is_true(done, "unsure");
     const struct slice rest = line_strip(has_reason ? text : notes_of(a, done), "\n");
-    const char *guess = !json_has_string(done, "step", "entail") ? ""
-                        : line_begins(text, "Yes.")              ? "; it suggests yes"
-                        : line_begins(text, "No.")               ? "; it suggests no"
-                                                                 : "";
     char remark[VERDICT_MAX];
     (void)snprintf(remark, sizeof(remark),
-                   a->is_verbose ? "(best match, not a verified answer%s; confidence %.2f)"
-                                 : "(best match, not a verified answer%s)",
-                   guess, cli_number(done, "confidence"));
+                   a->is_verbose ? "(best match, not a verified answer; confidence %.2f)"
+                                 : "(best match, not a verified answer)",
+                   cli_number(done, "confidence"));
     a->is_held = false;
-    print_best_passages(a, done);
-    print_remark(remark);
+    if (a->is_done[0]) { /* The sources were shown while a model worked. */
+        print_remark("(no answer was confirmed; the sources above may have one)");
+    } else {
+        print_best_passages(a, done);
+        print_remark(remark);
+    }
     if (rest.len > 0) {
         a->screen.is_past_lead = true;
         putchar('\n');
@@ -533,7 +534,7 @@ int ask_print(struct cli *cli, struct json_kv question, struct ask_outcome *outc
     bool is_put_off = false;
     int code = print_attempt(cli, question, outcome, &is_put_off);
     if (is_put_off) {
-        cli_note("the language model that writes answers is fetched once; `--effort quick` or "
+        cli_note("a model for written answers is fetched once; `--effort quick` or "
                  "`shoal config set writer off` does without it");
     }
     while (is_put_off) {
