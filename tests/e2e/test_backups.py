@@ -159,7 +159,9 @@ def test_one_process_of_a_cluster_makes_the_backup_that_is_due(tmp_path):
         assert begun.wait(scaled(60)), b.tail()
         running.enter_context(c)
         status, answer = a.call("POST", "/v1/snapshots?timeout=1")
-        assert status == 408 and "another process" in answer["status"]["error"], answer
+        # If a's own check of the store waits for the turn already, the request waits behind it.
+        holders = "another process still works", "another backup is still being made"
+        assert status == 408 and any(h in answer["status"]["error"] for h in holders), answer
         left, = a.ok("GET", "/v1/snapshots")
         assert left["scheduled"] and not left["whole"]
         b.kill()

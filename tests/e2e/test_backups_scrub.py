@@ -232,7 +232,8 @@ def test_sleepers_are_checked_without_backups_and_the_status_has_the_age(server,
     sound = flip(part)
     server.start()
     until(lambda: "snapshot_lost" in problems(server), [server])
-    assert listed(server)[0]["damaged"] and "c in sleep-" in health(server)[0]["trouble"]
+    until(lambda: listed(server)[0]["damaged"], [server])  # The problem is reported first.
+    assert "c in sleep-" in health(server)[0]["trouble"]
     part.write_bytes(sound)
     assert verify(server)["sound"] and not problems(server)
     flip(part)
