@@ -51,3 +51,9 @@ const struct best_embedder *best_embedder_of_name(const char *name)
     }
     return NULL;
 }
+
+const char *best_embedder_resolve(const char *word)
+{
+    const struct best_embedder *best = best_embedder_of_word(word);
+    return best != NULL ? best->name : word;
+}

@@ -20,5 +20,7 @@ struct best_embedder {
 /* Both return NULL if there is none, or if the argument is NULL. */
 const struct best_embedder *best_embedder_of_word(const char *word);
 const struct best_embedder *best_embedder_of_name(const char *name);
+/* Returns the name that a word stands for. Any other text, and NULL, is returned as it is. */
+const char *best_embedder_resolve(const char *word);
 
 #endif

@@ -18,8 +18,7 @@ static const char *const ranked[RANKS] = { LARGE_EMBEDDER, DOCUMENT_EMBEDDER, SM
 void document_embedder_set(struct model_router *router, const char *name)
 {
     struct worker_registry *r = router->registry;
-    const struct best_embedder *best = best_embedder_of_word(name);
-    const struct slice named = slice_from_str(best != NULL ? best->name : name);
+    const struct slice named = slice_from_str(best_embedder_resolve(name));
     r->wants_fast_embedder = slice_is(named, FAST_EMBEDDER_WORD);
     (void)slice_put(r->document_embedder, sizeof(r->document_embedder), 0,
                     r->wants_fast_embedder ? SLICE_LIT("") : named);

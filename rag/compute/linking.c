@@ -53,10 +53,7 @@ static term_set find_amounts(const struct table *t, const struct question_terms 
                            (terms_with(q, ROLE_CHANGE) | terms_with(q, ROLE_DIFFERENCE) |
                             terms_with(q, ROLE_RATIO)) == 0 &&
                            table_query_months(t) != TABLE_NONE;
-    bool has_dates = false;
-    for (size_t c = 0; c < t->columns_len; c++) {
-        has_dates = has_dates || t->columns[c].kind == COLUMN_DATE;
-    }
+    const bool has_dates = table_has_dates(t);
     for (size_t i = 0; i < q->len; i++) {
         const bool is_limit = q->tokens[i].is_number &&
                               ((i > 0 && q->roles[i - 1] == ROLE_MAX) ||

@@ -368,15 +368,6 @@ static bool has_bare_superlative(const struct question_terms *q)
     return has;
 }
 
-static bool has_dates(const struct table *t)
-{
-    bool has = false;
-    for (size_t i = 0; i < t->columns_len; i++) {
-        has |= t->columns[i].kind == COLUMN_DATE;
-    }
-    return has;
-}
-
 static void check_ranking(struct verifier *v)
 {
     const struct table_query *q = &v->answer->query;
@@ -397,7 +388,7 @@ static void check_ranking(struct verifier *v)
                  "the top may be the first place");
         /* Unlike "the largest order", a bare "the longest" may mean a time. */
         guess_if(v,
-                 v->answer->doubts.of[DOUBT_GUESSED_COLUMN] > 0 && has_dates(v->table) &&
+                 v->answer->doubts.of[DOUBT_GUESSED_COLUMN] > 0 && table_has_dates(v->table) &&
                      has_bare_superlative(v->question),
                  "the column was guessed");
     }

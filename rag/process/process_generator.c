@@ -26,9 +26,8 @@ static bool wants_default_writer(const struct config *c)
 
 static bool names_large_embedder(const struct config *c)
 {
-    const char *given = config_string(c, "document-embedder");
-    const struct best_embedder *best = best_embedder_of_word(given);
-    return slice_is(slice_from_str(best != NULL ? best->name : given), LARGE_EMBEDDER);
+    const char *name = best_embedder_resolve(config_string(c, "document-embedder"));
+    return slice_is(slice_from_str(name), LARGE_EMBEDDER);
 }
 
 enum shoal_err process_open_generator(struct process *p, struct errbuf *why)

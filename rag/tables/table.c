@@ -480,3 +480,12 @@ enum shoal_err table_read(const struct document *d, uint32_t block, struct arena
     table_builder_release(&b);
     return rc;
 }
+
+bool table_has_dates(const struct table *t)
+{
+    bool has = false;
+    for (size_t i = 0; i < t->columns_len; i++) {
+        has |= t->columns[i].kind == COLUMN_DATE;
+    }
+    return has;
+}

@@ -162,4 +162,7 @@ static inline bool table_is_unique(const struct table *t, size_t column)
     return t->columns[column].values_len - 1 == t->columns[column].filled;
 }
 
+/* Tells whether any column is one of dates. */
+bool table_has_dates(const struct table *t);
+
 #endif
