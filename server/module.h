@@ -76,8 +76,9 @@ struct server_module {
     /* Orders and cuts the hits of a query that has a question. */
     enum shoal_err (*rerank)(struct call *call, const struct rerank *by,
                              struct query_answer *found);
-    /* May point the vectors of a write or of a query, whichever is not NULL, to another space. */
-    enum shoal_err (*route_vectors)(struct call *call, struct op *op, struct query_node *query);
+    /* May refuse the vectors of a write or of a query, whichever is not NULL. */
+    enum shoal_err (*check_vectors)(struct call *call, const struct op *op,
+                                    const struct query_node *query);
     /* May refuse that the points of `from` are copied into another collection now. */
     enum shoal_err (*check_copy)(struct call *call, const struct collection *from,
                                  const struct query_context *ctx, struct errbuf *why);

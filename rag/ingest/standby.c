@@ -4,8 +4,6 @@
 #include "rag/parts.h"
 #include "rag/retrieve/passages.h"
 #include "server/catalog/refusals.h"
-#include "server/collection/embedder_pair.h"
-#include "server/directory/directory_version.h"
 #include "server/documents/payload.h"
 #include "server/gateway/gateway_config.h"
 #include "shard/filter/filter_term.h"
@@ -352,9 +350,6 @@ static enum shoal_err start_change(struct gateway *g, const struct collection *c
         return err_set(why, SHOAL_EINVAL,
                        "the collection names no embedder, so its vectors may be anybody's");
     }
-    if (directory_version(gateway_parts(g)->directory) < CLUSTER_0_3) {
-        return err_set(why, SHOAL_EEXISTS, "upgrade all processes before an embedder is changed");
-    }
     TRY(passages_space(c, &space, why));
     struct model_router *router = model_router_for(gateway_model_router(g), ctx, c);
     const struct model_wait wait = { ctx->deadline_ns, ctx->flow };
@@ -362,12 +357,6 @@ static enum shoal_err start_change(struct gateway *g, const struct collection *c
                                  why));
     TRY(set_texts(request, &start, ctx->arena));
     const struct slice name = slice_from_str(c->name);
-    if (embedder_is_companion(slice_from_str(c->embedder), slice_from_str(c->standby.embedder)) &&
-        strcmp(start.model.name, c->standby.embedder) != 0 &&
-        strcmp(start.model.name, c->embedder) != 0) {
-        bool finishes = false; /* Nobody has asked for that standby, so it gives way. */
-        TRY(gateway_change_collection(g, name, drop_standby, &finishes, ctx->deadline_ns, why));
-    }
     TRY(gateway_change_collection(g, name, add_standby, &start, ctx->deadline_ns, why));
     return tell_shards_of_start(g, name, ctx, why);
 }

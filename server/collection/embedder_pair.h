@@ -10,10 +10,4 @@
 /* New collections of documents get this one where the large one is too slow, or is missing. */
 #define DOCUMENT_EMBEDDER "granite-embedding-97m-multilingual-r2"
 
-/* Returns whether a standby serves default vectors (server/module.h). */
-static inline bool embedder_is_companion(struct slice active, struct slice standby)
-{
-    return slice_is(active, DOCUMENT_EMBEDDER) && slice_is(standby, SMALL_EMBEDDER);
-}
-
 #endif

@@ -108,8 +108,7 @@ struct call {
     uint64_t retry_after_s;      /* told beside a refusal that passes by itself */
     struct limit_decision *told; /* about limits that were asked for others; may be NULL */
     uint64_t reply_bytes;
-    bool is_streaming;        /* Events were sent, so the call cannot be run again. */
-    bool has_written_nothing; /* in this run, so any operation may be run again */
+    bool is_streaming; /* Events were sent, so the call cannot be run again. */
 };
 
 /* --- what a call holds ------------------------------------------------------------------------ */

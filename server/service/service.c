@@ -243,9 +243,8 @@ static bool retries(struct call *call, enum shoal_err rc)
 {
     const bool met_split = atomic_exchange(&call->ctx.stats->met_split, false);
     const bool is_repeatable = call->operation->right == NEEDS_READ ||
-                               has_flag(call, OPERATION_REPEATABLE) || call->has_written_nothing;
+                               has_flag(call, OPERATION_REPEATABLE);
     const bool is_outdated = rc == SHOAL_ESCHEMA || (rc == SHOAL_EUNAVAILABLE && met_split);
-    call->has_written_nothing = false;
     if (!is_outdated || !is_repeatable || call->is_streaming) {
         return false;
     }

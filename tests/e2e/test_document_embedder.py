@@ -5,7 +5,6 @@ import json
 
 import pytest
 from hub import Hub, tiny_bert
-from provider import Provider
 from shoald import ALL_ROLES, DOCUMENT_EMBEDDER, SMALL_EMBEDDER, Shoald, link_models, until
 
 DOCUMENTS = [
@@ -46,7 +45,7 @@ def best(server, name, query):
 @pytest.fixture(scope="module")
 def server(tmp_path_factory):
     folder = tmp_path_factory.mktemp("embedders")
-    with Provider(["word-embed"]) as other, with_both(folder, "--provider", other.url) as running:
+    with with_both(folder) as running:
         until(lambda: SMALL_EMBEDDER in str(running.ok("GET", "/v1/models")), [running])
         assert create(running, "docs") == DOCUMENT_EMBEDDER
         fill(running, "docs")
@@ -68,69 +67,51 @@ def test_all_else_keeps_the_small_embedder(server):
     assert found["payload"]["document"] == "harbour" and found["score"] > 0.3
 
 
-def test_a_text_for_the_small_embedder_gets_that_of_the_collection(server):
-    text = {"text": QUESTION, "model": "sentence-transformers/all-MiniLM-L6-v2"}
-    own = best(server, "docs", embed(server, model=DOCUMENT_EMBEDDER))
-    assert best(server, "docs", text)["score"] == pytest.approx(own["score"], abs=1e-3)
-    _, reply = server.call("POST", f"{POINTS}/query", {"query": text})
-    assert DOCUMENT_EMBEDDER in reply["warning"]
+def refusal(server, method, path, body):
+    status, reply = server.call(method, path, body)
+    assert status == 400, reply
+    return reply["status"]["error"]
 
 
-def test_vectors_of_both_embedders_find_documents(server):
+def test_vectors_of_the_small_embedder_are_refused_with_the_right_name(server):
     vector, own = embed(server), embed(server, model=DOCUMENT_EMBEDDER)
-    for name, settings in ("both", {}), ("small", {"embedder": SMALL_EMBEDDER}):
-        create(server, name, **settings)
-        fill(server, name)
-    for other in own, [0.1] * 384, [1.0] + [0.0] * 383:
-        assert best(server, "both", other)
-    assert server.ok("GET", "/v1/collections/both/embedder")["state"] == "steady"
-    score = pytest.approx(best(server, "small", vector)["score"], abs=1e-3)
-    assert best(server, "both", vector)["score"] == score
-    assert best(server, "both", own)["score"] == pytest.approx(best(server, "docs", own)["score"])
-
-    def post(route, **body):
-        return server.ok("POST", f"/collections/both/points/{route}", body)
-
+    text = {"text": QUESTION, "model": "sentence-transformers/all-MiniLM-L6-v2"}
+    create(server, "small", embedder=SMALL_EMBEDDER)
     point = {"id": 1, "vector": vector}
     server.ok("PUT", "/collections/small/points?wait=true", {"points": [point]})
-    for hits in (
-        post("search", vector=vector, limit=1),
-        post("query", prefetch={"query": vector}, query={"formula": "$score"})["points"],
-        post("query/groups", query=vector, group_by="document")["groups"][0]["hits"],
-        post("query", query=1, lookup_from={"collection": "small"})["points"],
+    for method, route, body in (
+        ("POST", "/search", {"vector": vector, "limit": 1}),
+        ("POST", "/query", {"query": vector}),
+        ("POST", "/query", {"query": text}),
+        ("POST", "/query", {"prefetch": {"query": vector}, "query": {"formula": "$score"}}),
+        ("POST", "/query", {"query": {"recommend": {"positive": [own, vector]}}}),
+        ("POST", "/query", {"query": 1, "lookup_from": {"collection": "small"}}),
+        ("POST", "/query/groups", {"query": vector, "group_by": "document"}),
+        ("PUT", "", {"points": [{"id": 1, "vector": own}, {"id": 2, "vector": vector}]}),
+        ("PUT", "", {"points": [{"id": 1, "vector": text}]}),
     ):
-        assert hits[0]["score"] == score
-    mixed = {"query": {"recommend": {"positive": [vector, own]}}}
-    assert server.call("POST", "/collections/both/points/query", mixed)[0] == 400
-    create(server, "copy", init_from={"collection": "both"})
-    assert best(server, "copy", vector)["score"] == score
-    later = {"id": "q", "text": QUESTION}
-    server.ok("PUT", "/v1/collections/both/documents", {"documents": [later]})
-    assert best(server, "both", vector)["payload"]["document"] == "q"
+        assert DOCUMENT_EMBEDDER in refusal(server, method, POINTS + route, body)
+    assert server.ok("GET", "/v1/collections/docs/embedder")["state"] == "steady"
+    assert server.ok("POST", f"{POINTS}/count", {})["count"] == len(DOCUMENTS)
+    for other in own, {**text, "model": DOCUMENT_EMBEDDER}, [0.1] * 384, [1.0] + [0.0] * 383:
+        assert best(server, "docs", other)
 
 
-def test_points_may_come_with_default_vectors(server):
-    vector, own = embed(server), embed(server, model=DOCUMENT_EMBEDDER)
-    create(server, "written")
-    points = [{"id": 1, "vector": vector},
-              {"id": 2, "vector": vector, "payload": {"text": QUESTION}}]
-    server.ok("PUT", "/collections/written/points?wait=true", {"points": points})
-    found = server.ok("POST", "/collections/written/points/query", {"query": vector})["points"]
-    assert [hit["score"] for hit in found] == pytest.approx([1, 1], abs=1e-3)
-    stored = server.ok("GET", "/collections/written/points/1")["vector"]
-    assert stored == pytest.approx(vector, abs=1e-3)
-    until(lambda: best(server, "written", own)["score"] > 0.99, [server])
-
-
-def test_the_second_vectors_give_way_to_a_change_of_the_embedder(server):
-    create(server, "changed")
-    fill(server, "changed")
-    assert best(server, "changed", embed(server))
-    start = {"action": "start", "model": "word-embed"}
-    server.ok("POST", "/v1/collections/changed/embedder", start)
-    body = {"query": embed(server)}
-    status, reply = server.call("POST", "/collections/changed/points/query", body)
-    assert status == 400 and DOCUMENT_EMBEDDER in reply["status"]["error"]
+@pytest.mark.parametrize("steps", [["cancel"], ["switch", "finish"]])
+def test_second_vectors_of_the_small_embedder_are_a_change_like_any(server, steps):
+    """Up to 0.6.0 a query started this change, so stored collections may be in it."""
+    name, vector = steps[0], embed(server)
+    embedder = f"/v1/collections/{name}/embedder"
+    create(server, name)
+    fill(server, name)
+    server.ok("POST", embedder, {"action": "start", "model": SMALL_EMBEDDER})
+    until(lambda: server.ok("GET", embedder)["state"] == "ready", [server])
+    query = f"/collections/{name}/points/query"
+    assert DOCUMENT_EMBEDDER in refusal(server, "POST", query, {"query": vector})
+    for step in steps:
+        server.ok("POST", embedder, {"action": step})
+    kept = vector if "switch" in steps else embed(server, model=DOCUMENT_EMBEDDER)
+    assert best(server, name, kept)["payload"]["document"] == "harbour"
 
 
 def test_the_operator_chooses_and_a_pin_does_not(tmp_path):

@@ -9,7 +9,6 @@
 #include "models/routing/metered.h"
 #include "models/scheduling/scheduler.h"
 #include "rag/parts.h"
-#include "rag/service/default_vectors.h"
 #include "rag/service/inference/chat_relay.h"
 #include "server/catalog/refusals.h"
 #include "server/service/request.h"
@@ -234,12 +233,7 @@ static enum shoal_err find_embedder(struct call *call, const struct text_vector 
                        space->name);
     }
     struct model_router *router = models_router(call);
-    /* Programs name the small embedder for any collection of documents, as it was the only one. */
-    const bool is_replaced = t->model.len > 0 &&
-                             default_vectors_apply(call->collection, t->space) &&
-                             scheduler_is_named(t->model, SMALL_EMBEDDER);
-    const struct slice name = is_replaced ? SLICE_LIT(DOCUMENT_EMBEDDER) : t->model;
-    enum shoal_err rc = model_router_find(router, MODEL_EMBEDDER, name, out, &why);
+    enum shoal_err rc = model_router_find(router, MODEL_EMBEDDER, t->model, out, &why);
     if (t->model.len == 0 || (rc == SHOAL_EUNAVAILABLE &&
                               !model_router_provider_may_have(router, MODEL_EMBEDDER, t->model))) {
         return err_set(&call->why, SHOAL_EINVAL,
@@ -265,9 +259,7 @@ static enum shoal_err find_embedder(struct call *call, const struct text_vector 
                       t->model.data);
         return err_because(&call->why, ERR_CAUSE_VECTOR_DIM, rc);
     }
-    return is_replaced ? call_warn(call, "the collection's embedder %s was used in place of %s",
-                                   DOCUMENT_EMBEDDER, SMALL_EMBEDDER)
-                       : SHOAL_OK;
+    return SHOAL_OK;
 }
 
 /* Fills one batch of rows, those from *list on that name the same model, and moves *list past it.
@@ -280,9 +272,7 @@ static enum shoal_err fill_batch(struct call *call, const struct text_vector **l
     struct embed_result got;
     size_t len = 0;
     for (; t != NULL && len < FILL_BATCH_LEN && slice_equal(t->model, (*list)->model) &&
-           t->is_image == (*list)->is_image &&
-           default_vectors_apply(call->collection, t->space) ==
-               default_vectors_apply(call->collection, (*list)->space);
+           t->is_image == (*list)->is_image;
          t = t->next) {
         TRY(find_embedder(call, t, &model)); /* Their spaces may differ. */
         texts[len++] = t->text;

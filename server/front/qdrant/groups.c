@@ -34,7 +34,7 @@ static enum shoal_err run(struct rest_call *call, rest_parse_groups_fn *parse)
     TRY(text_vectors_may_fill(&call->base, points.documents.first));
     TRY(strict_hold_groups(call_strict(&call->base), &g.query.plan.root, g.key, g.size));
     TRY(text_vectors_fill(&call->base, points.documents.first));
-    TRY(MODULE_HOOK(route_vectors, &call->base, NULL, &g.query.plan.root));
+    TRY(MODULE_HOOK(check_vectors, &call->base, NULL, &g.query.plan.root));
     return answer(call, points.collection, &g);
 }
 

@@ -8,7 +8,6 @@
 #include "server/catalog/refusals.h"
 #include "server/catalog/settings.h"
 #include "server/collection/collection_indexes.h"
-#include "server/collection/embedder_pair.h"
 #include "server/collection/resolve.h"
 #include "server/documents/layout.h"
 #include "server/gateway/gateway_fence.h"
@@ -118,9 +117,7 @@ static enum shoal_err check_settings(const struct collection_settings *copy,
                            ? "shard keys, under which one id may be several points"
                            : "no shard keys under which its points could be stored");
     }
-    if (source->standby != NULL &&
-        (json_record_has(copy, AT(vectors)) ||
-         !embedder_is_companion(source->embedder, source->standby->embedder))) {
+    if (source->standby != NULL) {
         return err_set(why, SHOAL_ECONFLICT,
                        "`%s` is changing its embedder; finish or cancel that first", name);
     }
@@ -140,8 +137,7 @@ static enum shoal_err inherit_settings(struct collection_settings *copy,
                                        const struct collection_settings *source, const char *name,
                                        struct arena *arena, struct errbuf *why)
 {
-    static const size_t with_embedder[] = { AT(vectors), AT(sparse_vectors), AT(embedder),
-                                            AT(standby) };
+    static const size_t with_embedder[] = { AT(vectors), AT(sparse_vectors), AT(embedder) };
     TRY(check_settings(copy, source, name, why));
     copy->access = source->access;
     copy->has_readers = copy->has_readers || copy->access.rules.len > 0;

@@ -9,22 +9,16 @@
 #include "server/module.h"
 #include "server/service/points/points.h"
 
-static enum shoal_err route_queries(struct call *call, struct query_node *const *roots, size_t len)
-{
-    for (size_t i = 0; i < len; i++) {
-        TRY(MODULE_HOOK(route_vectors, call, NULL, roots[i]));
-    }
-    return SHOAL_OK;
-}
-
-/* Routing may have the call run again, so it comes before the limits unless it needs the texts. */
 enum shoal_err points_admit_queries(struct call *call, struct query_node *const *roots, size_t len,
                                     const struct text_vector *texts)
 {
-    TRY(texts == NULL ? route_queries(call, roots, len) : text_vectors_may_fill(call, texts));
+    TRY(text_vectors_may_fill(call, texts));
     TRY(strict_hold_queries(call_strict(call), (const struct query_node *const *)roots, len));
     TRY(text_vectors_fill(call, texts));
-    return texts != NULL ? route_queries(call, roots, len) : SHOAL_OK;
+    for (size_t i = 0; i < len; i++) {
+        TRY(MODULE_HOOK(check_vectors, call, NULL, roots[i]));
+    }
+    return SHOAL_OK;
 }
 
 enum shoal_err points_find(struct call *call, const struct collection *c,

@@ -27,7 +27,7 @@ static bool has_odd_readers(const struct op *op)
 
 enum shoal_err points_prepare_op(struct call *call, struct op *op)
 {
-    const enum shoal_err rc = MODULE_HOOK(route_vectors, call, op, NULL);
+    const enum shoal_err rc = MODULE_HOOK(check_vectors, call, op, NULL);
     return rc == SHOAL_OK && has_odd_readers(op)
                ? call_warn(call, READERS_MEMBER " says who may read a point: what is not "
                                                 "\"user:NAME\" or \"group:NAME\" names nobody")
@@ -169,7 +169,7 @@ enum shoal_err points_search(struct call *call, const struct points_search *requ
     TRY(resolve_search(call, request, &search));
     struct query_plan plan = query_search_plan(&search, &input);
     const struct query_node *root = &plan.root;
-    TRY(MODULE_HOOK(route_vectors, call, NULL, &plan.root));
+    TRY(MODULE_HOOK(check_vectors, call, NULL, &plan.root));
     TRY(strict_hold_queries(call_strict(call), &root, 1));
     TRY(points_query(call, c, &plan, &found));
     return make_answer(call, &found, request->with_vector, out);

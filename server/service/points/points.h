@@ -44,8 +44,8 @@ SHOAL_MUST_CHECK enum shoal_err points_search(struct call *call,
                                               const struct points_search *request,
                                               struct shard_answer *out);
 
-/* Routes default vectors, with the errors of default_vectors.h, and warns of odd readers. Call it
- * for all ops of a request before the first is written. */
+/* Refuses vectors of another embedder, and warns of odd readers. Call it for all ops of a request
+ * before the first is written. */
 SHOAL_MUST_CHECK enum shoal_err points_prepare_op(struct call *call, struct op *op);
 
 #endif
