@@ -16,18 +16,6 @@ static bool has_options(const struct sampling_options *o)
            (o->repeat_penalty != 0 && o->repeat_penalty != 1) || o->biases_len > 0;
 }
 
-uint32_t generate_json_version(const struct generator_request *request)
-{
-    bool is_later = request->messages_len == 0 || request->tools.len > 0 ||
-                    request->tools.choice > TOOL_CHOICE_NONE || request->format != OUTPUT_TEXT ||
-                    request->wants_logprobs || has_options(&request->sampling);
-    for (size_t i = 0; i < request->messages_len; i++) {
-        const struct chat_message *m = &request->messages[i];
-        is_later = is_later || m->tool_calls_len > 0 || slice_is(m->role, "tool");
-    }
-    return is_later ? 2 : 1;
-}
-
 size_t generate_json_bytes(const struct generator_request *request)
 {
     if (request->terms != NULL && request->terms->prompt_bytes > 0) {
@@ -151,7 +139,8 @@ static const struct json_type common_type = { JSON_OBJECT_TYPE(REQUEST, common_k
 
 static void write_version(struct json_writer *w, const void *request)
 {
-    json_put_u64(w, generate_json_version(request));
+    (void)request;
+    json_put_u64(w, GENERATE_VERSION);
 }
 
 static const struct json_type version_type = { .write = write_version };
@@ -186,27 +175,19 @@ static const struct json_type second_type = { JSON_OBJECT_TYPE(REQUEST, second_k
 
 void generate_json_put(struct json_writer *w, const void *request)
 {
-    const bool is_first = generate_json_version(request) == 1;
-    json_type_write_members(w, is_first ? &first_type : &second_type, request);
+    json_type_write_members(w, &second_type, request);
 }
 
 enum shoal_err generate_json_parse(struct json_value v, struct arena *arena,
                                    struct generator_request *out, struct errbuf *why)
 {
-    /* A gateway of an earlier release sends no terms. Its requests count as translated ones that
-     * give every member. */
-    static const struct provider_terms earlier = { .is_clients = true,
-                                                   .has_max_tokens = true,
-                                                   .has_top_p = true,
-                                                   .has_seed = true,
-                                                   .is_strict = true };
     struct json_value stops;
     const uint32_t version = json_u32_or(v, "version", 1);
     if (version > GENERATE_VERSION) {
         return err_set(why, SHOAL_EUNSUPPORTED, "the request needs a generator of a later release");
     }
     out->temperature = -1;
-    out->terms = &earlier;
+    out->terms = NULL;
     const enum shoal_err rc = json_decode(version < 2 ? &first_type : &second_type, v, arena, out,
                                           why);
     if (rc != SHOAL_OK) {

@@ -6,12 +6,11 @@
  * used. Without "tenant" the worker keeps nothing of the conversation. With "has_fallback" a
  * gateway does not repeat the request to its provider. Schemas and arguments travel as strings.
  * "tool_choice" and "format" are the numbers of their enums. "top_logprobs" asks for logprobs, also
- * when it is 0. A worker of an earlier release skips "grounded", and takes the messages.
+ * when it is 0. A worker of 0.6.0 skips "grounded", and takes the messages.
  *
- * A request that needs more than plain messages has "version": 2, and goes only to workers that
- * have told this version (served_model.h). It has "chat" in the place of "messages", so that a
- * worker of version 1 would refuse it. A request that may reach a provider also has "provider"
- * (provider_terms.h), and its messages may have "parts". Workers and earlier releases skip both.
+ * A request has "version": 2. One that may reach a provider also has "provider" (provider_terms.h),
+ * and its messages may have "parts". Workers skip both. Gateways of 0.6.0 send a plain chat without
+ * a version, and with "messages" in the place of "chat".
  *
  * Each piece of the answer is one of these:
  *
@@ -31,8 +30,6 @@
 
 #define GENERATE_VERSION 2
 
-/* Returns the earliest version that has all that the request uses. */
-uint32_t generate_json_version(const struct generator_request *request);
 /* Returns about how long the request is, from which its tokens are estimated. */
 size_t generate_json_bytes(const struct generator_request *request);
 /* Puts the members of a struct generator_request into the object that is open. The router adds

@@ -51,7 +51,7 @@ struct embed_result {
     uint32_t dim;
     uint64_t tokens; /* that were read, also after a failure */
     /* A byte for each text, which is 1 if its end was cut off. It is empty if that is not known:
-     * providers and workers of earlier versions do not tell. */
+     * providers do not tell. */
     struct slice truncated;
     struct slice reply; /* the provider's JSON for a request with a body, in the arena */
 };

@@ -15,7 +15,7 @@
 #include "base/json/json_type.h"
 #include "slm/generator.h"
 
-/* A provider's model has this version (served_model.h) if its gateway reads terms. */
+/* A provider's model has this version (served_model.h). */
 #define PROVIDER_TERMS_VERSION 3
 #define PROVIDER_MESSAGES_MAX 16384
 /* An own request leaves so much room for thoughts. */

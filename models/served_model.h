@@ -48,7 +48,7 @@ struct served_model {
     uint32_t copies;           /* how many workers have it in memory */
     uint32_t running, waiting; /* requests */
     uint32_t wait_ms;          /* until a further request would be read */
-    uint32_t version;  /* of the calls that its worker knows (generate_json.h); 0: the first */
+    uint32_t version;          /* of the calls that it takes; gateways of 0.6.0 choose by it */
     bool asleep;       /* It is not in memory, so the next request waits until it is loaded. */
     bool is_on_demand; /* Its download begins with the first request for it. */
     bool is_awaited;   /* It is missing, and will then be the default language model. */

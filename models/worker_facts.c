@@ -35,7 +35,7 @@ static const struct json_key registration_keys[] = {
     { JSON_FIELD("url", struct worker_registration, url), .required = true, .min = 1 },
     { JSON_FIELD_AS(NULL, struct worker_registration, facts, worker_facts_type) },
     { MODELS(models), .required = true, .max = MODEL_WORKER_MODELS_MAX },
-    { MODELS(more_models) },
+    { MODELS(more_models), .if_empty = JSON_LEFT_OUT },
 };
 const struct json_type worker_registration_type = { JSON_OBJECT_TYPE(struct worker_registration,
                                                                      registration_keys) };

@@ -1,8 +1,7 @@
 /* Worker facts: the call "generator.register". A worker tells the scheduler its models and other
  * facts, and the reply has its orders.
  *
- * A reply repeats an order until the worker tells that it has ended. Workers of earlier releases
- * tell no memory and get no orders; gateways of earlier releases skip these members.
+ * A reply repeats an order until the worker tells that it has ended.
  *
  * Threads: pure functions. */
 #ifndef SHOAL_MODELS_WORKER_FACTS_H
@@ -23,7 +22,7 @@ struct worker_facts {
     uint64_t order;                     /* the last one that it has taken; 0: none */
     enum order_state order_state;
     char order_trouble[ERRBUF_TEXT_MAX];   /* why that has failed, as "MODEL: reason" */
-    char failed_model[MODEL_NAME_MAX + 1]; /* of that order; earlier releases do not send it */
+    char failed_model[MODEL_NAME_MAX + 1]; /* of that order */
 };
 
 /* An order to fetch a model's file, or to load the model in the place of others. */
@@ -42,8 +41,7 @@ struct worker_registration {
     char zone[ZONE_NAME_MAX + 1];
     char url[256];
     struct worker_facts facts;
-    /* A gateway refuses a first list that has a model which it does not understand. It skips such
-     * a model in the second list, and gateways of the first release ignore that list. */
+    /* The second list is only read: peers of 0.6.0 put some of their models there. */
     struct served_model *models, *more_models;
     size_t models_len, more_models_len;
 };

@@ -400,8 +400,7 @@ static const struct provider_model *find_model(const struct provider_entry *e,
     }
     for (size_t k = 0; k < e->models.len; k++) {
         const struct served_model *m = &e->models.list[k].served;
-        if (m->kind == s->wanted.kind && m->version >= s->wanted.version &&
-            (m->is_default || !s->only_defaults) &&
+        if (m->kind == s->wanted.kind && (m->is_default || !s->only_defaults) &&
             (name.len == 0 || provider_model_is_named(m->name, name))) {
             return &e->models.list[k];
         }

@@ -6,7 +6,7 @@
  *
  * A provider of another gateway is relayed: calls go to that gateway as if it were a worker, under
  * the name "MODEL@PROVIDER". Gateways tell each other their direct providers under "providers" in
- * the reply to "generator.list". Earlier releases skip that member, and so never use a provider.
+ * the reply to "generator.list".
  *
  * Threads: any. */
 #ifndef SHOAL_MODELS_PROVIDERS_PROVIDER_REGISTRY_H

@@ -51,7 +51,7 @@ static enum shoal_err ask_gateway(struct model_discovery *d, struct transport_pe
     return model_router_register_remote(d->model_router, json_root(doc), NULL);
 }
 
-/* A gateway that does not answer, or whose version knows no such call, offers no models. */
+/* A gateway that does not answer offers no models. */
 static enum shoal_err ask_all(void *arg, struct errbuf *why)
 {
     struct model_discovery *d = arg;

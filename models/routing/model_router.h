@@ -202,8 +202,7 @@ SHOAL_MUST_CHECK enum shoal_err model_router_forward(struct model_router *router
                                                      struct rpc_call *call, struct errbuf *why);
 
 /* Generates a text and hands out each piece as it comes. Returns when the text has ended or was
- * cancelled; stats->finish tells which. SHOAL_EUNSUPPORTED: every worker with the model is of an
- * earlier release than the request needs. */
+ * cancelled; stats->finish tells which. */
 SHOAL_MUST_CHECK enum shoal_err model_router_generate(struct model_router *router,
                                                       const struct generate_request *request,
                                                       const struct generate_listener *listener,

@@ -58,12 +58,7 @@ static enum shoal_err embed_images(struct model_route *route, const struct embed
                                                .len = r->len, .has_fallback = route->has_fallback };
     struct inference_reply got = { .len = 0 };
     struct rpc_call call = { &embed_images_rpc, &request, &got, arena, .flow = r->wait.flow };
-    const enum shoal_err rc = model_route__call(route, &call, why);
-    if (rc == SHOAL_EPROTO) {
-        return err_set(why, SHOAL_EUNSUPPORTED,
-                       "the gateway of provider %s passes no images on: upgrade it", route->worker);
-    }
-    TRY(rc);
+    TRY(model_route__call(route, &call, why));
     out->tokens += got.tokens;
     if (got.len == 0 || r->len == 0 || got.len % r->len != 0) {
         return err_set(why, SHOAL_EPROTO, "%s: the reply does not fit", embed_images_rpc.name);
@@ -78,7 +73,7 @@ static enum shoal_err embed_verbatim(struct model_route *route, const struct emb
                                      struct arena *arena, struct embed_result *out,
                                      struct errbuf *why)
 {
-    if (route->model.provider[0] == '\0' || route->model.version < PROVIDER_TERMS_VERSION) {
+    if (route->model.provider[0] == '\0') {
         return err_set(why, SHOAL_EUNAVAILABLE,
                        "the provider of %s has failed, and %s does not take a request with "
                        "dimensions or other members for it",

@@ -85,8 +85,6 @@ static const struct json_type vectors_type = { .write = write_vectors, .take = t
 #define ARGUMENT(key, member) JSON_FIELD(key, struct inference_request, member)
 #define TOKENS JSON_FIELD("tokens", struct inference_reply, tokens)
 
-/* A flag in the frame for texts would not do: an earlier gateway would pass it over, and embed the
- * URLs of the images. */
 const struct rpc embed_images_rpc = {
     .name = "embed.images",
     .request = JSON_TYPE(.size = sizeof(struct inference_request),

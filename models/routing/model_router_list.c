@@ -24,9 +24,6 @@ size_t model_router__list_workers(struct model_router *router, struct served_mod
                 at++;
             }
             if (at < len) {
-                out[at].version = out[at].version > worker->models[k].version
-                                      ? out[at].version
-                                      : worker->models[k].version;
                 served_model_add_zones(&out[at], worker->models[k].zones);
                 served_model_add_signers(&out[at], &worker->models[k]);
                 out[at].asleep = out[at].asleep && worker->models[k].asleep;
@@ -84,22 +81,18 @@ void model_router_print(struct model_router *local, const char *name, const char
                         const char *zone, struct json_writer *w)
 {
     struct served_model models[MODEL_WORKER_MODELS_MAX];
-    struct served_model later[MODEL_WORKER_MODELS_MAX];
     const size_t len = model_router__list_workers(local, models, MODEL_WORKER_MODELS_MAX);
-    size_t first_len = 0;
-    size_t later_len = 0;
-    /* An earlier version refuses a first list that has a later kind, and ignores the second. */
+    size_t listed = 0;
     for (size_t i = 0; i < len; i++) {
         struct served_model m = models[i];
         m.fetch[0] = '\0'; /* A gateway reports only its own workers' downloads. */
         m.trouble[0] = '\0';
         if (add_load(local, &m)) {
-            *(m.kind > MODEL_RERANKER ? &later[later_len++] : &models[first_len++]) = m;
+            models[listed++] = m;
         }
     }
     JSON_PUT(w, KV("name", name), KV("url", url), KV("zone", zone),
-             KV_LIST("models", models, first_len, served_model_type),
-             KV_LIST("more_models", later, later_len, served_model_type),
+             KV_LIST("models", models, listed, served_model_type),
              KV_BY(NULL, put_providers, local));
 }
 

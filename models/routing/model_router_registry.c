@@ -10,6 +10,7 @@
 #include "wire/handshake.h"
 
 #include <assert.h>
+#include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -52,16 +53,6 @@ static bool add_models(const struct served_model *models, size_t len, struct wor
     return out->models_len == before + len;
 }
 
-/* A worker of an earlier release names the model only at the beginning of its trouble. */
-static void find_failed_model(struct worker_facts *facts)
-{
-    const char *end = strstr(facts->order_trouble, ": ");
-    if (facts->failed_model[0] == '\0' && end != NULL) {
-        (void)slice_put(facts->failed_model, sizeof(facts->failed_model), 0,
-                        slice_make(facts->order_trouble, (size_t)(end - facts->order_trouble)));
-    }
-}
-
 static enum shoal_err parse_registration(struct json_value v, struct worker_entry *out,
                                          struct errbuf *why)
 {
@@ -78,7 +69,6 @@ static enum shoal_err parse_registration(struct json_value v, struct worker_entr
     memcpy(out->url, told.url, sizeof(out->url));
     memcpy(out->zone, told.zone, sizeof(out->zone));
     out->facts = told.facts;
-    find_failed_model(&out->facts);
     for (size_t i = 0; !out->is_remote && i < out->models_len; i++) {
         (void)snprintf(out->models[i].zones, sizeof(out->models[i].zones), "%s", out->zone);
     }
@@ -199,18 +189,33 @@ static enum shoal_err take_registration(struct worker_registry *r, struct json_v
     return rc;
 }
 
+/* Releases before 0.5.0 tell none. */
+static enum shoal_err check_release(const char *who, uint32_t release, struct errbuf *why)
+{
+    if (release >= CLUSTER_0_6) {
+        return SHOAL_OK;
+    }
+    char told[32] = "a release before 0.5.0";
+    if (release > 0) {
+        (void)snprintf(told, sizeof(told), "release 0.%" PRIu32 ".0", release);
+    }
+    return err_set(why, SHOAL_EUNSUPPORTED,
+                   "%s runs %s, and this gateway needs at least 0.6.0: upgrade the worker", who,
+                   told);
+}
+
 enum shoal_err model_router_register(struct model_router *router, struct json_value arg,
                                      struct errbuf *why)
 {
-    const enum shoal_err rc = take_registration(router->registry, arg, false, why);
-    if (rc == SHOAL_OK && router->directory != NULL) {
-        char who[MODEL_ROUTER_NAME_MAX + sizeof("worker ")] = "worker ";
-        struct json_value advice; /* 0.4.0 added this member, and tells no release. */
-        const uint32_t untold = json_get(arg, "advice", &advice) ? CLUSTER_0_4 : CLUSTER_0_3;
-        (void)slice_put(who, sizeof(who), strlen(who), json_string_or(arg, "name", ""));
-        directory_note_release(router->directory, json_u32_or(arg, "release", untold), who);
+    char who[MODEL_ROUTER_NAME_MAX + sizeof("worker ")] = "worker ";
+    const uint32_t release = json_u32_or(arg, "release", 0);
+    (void)slice_put(who, sizeof(who), strlen(who), json_string_or(arg, "name", ""));
+    TRY(check_release(who, release, why));
+    TRY(take_registration(router->registry, arg, false, why));
+    if (router->directory != NULL) {
+        directory_note_release(router->directory, release, who);
     }
-    return rc;
+    return SHOAL_OK;
 }
 
 enum shoal_err model_router_register_remote(struct model_router *router, struct json_value arg,

@@ -180,11 +180,10 @@ static void close_route(struct worker_registry *r, struct worker_entry *worker,
 /* Returns whether to try again: another worker has the model, or the call `may_wait` for one. If
  * so, the one that failed is left out until it registers again. */
 static bool fail_over(struct model_router *router, struct worker_entry *failed,
-                      const struct served_model *model, uint32_t version, bool may_wait)
+                      const struct served_model *model, bool may_wait)
 {
     const struct placement_request same = { .kind = model->kind,
-                                            .model = slice_from_str(model->name),
-                                            .version = version };
+                                            .model = slice_from_str(model->name) };
     struct scheduler_choice other;
     mutex_lock(&router->registry->mutex);
     failed->is_lost = true;
@@ -192,24 +191,6 @@ static bool fail_over(struct model_router *router, struct worker_entry *failed,
     failed->is_lost = again;
     mutex_unlock(&router->registry->mutex);
     return again;
-}
-
-/* Returns whether a worker has the model but does not know the version of the request. */
-static bool lacks_version(struct model_router *router, const struct placement_request *wanted,
-                          struct errbuf *why)
-{
-    const struct placement_request any = { .kind = wanted->kind, .model = wanted->model };
-    struct scheduler_choice at;
-    SCOPED_LOCK(&router->registry->mutex);
-    if (choose_worker(router, *wanted, &at) || !choose_worker(router, any, &at)) {
-        return false;
-    }
-    (void)err_set(why, SHOAL_EUNSUPPORTED,
-                  "generator %s is of an earlier release, which knows no tools, JSON output, "
-                  "logprobs, penalties, raw prompts or checks of texts: upgrade it",
-                  router->registry->workers[at.worker]->name);
-    (void)err_because(why, ERR_CAUSE_TOOLS, SHOAL_EUNSUPPORTED);
-    return true;
 }
 
 void model_router__run_at_workers(struct model_router *router, const struct model_call *call,
@@ -229,15 +210,11 @@ void model_router__run_at_workers(struct model_router *router, const struct mode
         struct model_route route;
         struct worker_entry *worker = open_route(router, call, run, &route, refusal);
         if (worker == NULL) {
-            run->rc = !run->was_tried && lacks_version(router, &run->wanted, why)
-                          ? SHOAL_EUNSUPPORTED
-                          : run->rc;
             return;
         }
         model_router__attempt(router, call, &route, run, why);
         again = run->rc == SHOAL_EUNAVAILABLE && !route.is_last &&
-                fail_over(router, worker, &route.model, call->wanted.version,
-                          may_wait && route.is_unreachable);
+                fail_over(router, worker, &route.model, may_wait && route.is_unreachable);
         may_wait = may_wait && !route.is_unreachable;
         if (!again && call->finish != NULL) {
             call->finish(&route, call->arg);

@@ -239,8 +239,7 @@ static void count_usage(struct generation_stream *s, struct model_route *route)
 static enum shoal_err attempt_generate(struct model_route *route, void *arg, struct errbuf *why)
 {
     struct generation_stream *s = arg;
-    if (s->request->worker_refusal != NULL &&
-        (route->model.provider[0] == '\0' || route->model.version < PROVIDER_TERMS_VERSION)) {
+    if (s->request->worker_refusal != NULL && route->model.provider[0] == '\0') {
         return err_pass(why, s->request->worker_refusal);
     }
     s->route = route;
@@ -324,12 +323,10 @@ enum shoal_err model_router_generate(struct model_router *router,
     };
     struct prompt_digest prompt;
     digest_prompt(router->registry->secret, request->chat, &prompt);
-    const uint32_t version = generate_json_version(request->chat);
     const struct model_call call = { .wanted = { .kind = MODEL_GENERATOR,
                                                  .prompt = &prompt,
                                                  .max_tokens = request->chat->max_tokens,
-                                                 .model = request->model,
-                                                 .version = version > 1 ? version : 0 },
+                                                 .model = request->model },
                                      .deadline_ns = request->deadline_ns,
                                      .attempt = attempt_generate,
                                      .finish = cancel_stream,

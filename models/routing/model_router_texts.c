@@ -1,12 +1,7 @@
 /* The inference calls of model_worker_calls.h, as their callers make them. */
-#include "models/generate_json.h"
 #include "models/routing/model_router_private.h"
 
-#include <math.h>
 #include <stdio.h>
-
-/* The median score of an answer. It stands in when a worker of an earlier version tells none. */
-#define READ_SCORE_USUAL 3
 
 static bool was_cut(const struct inference_reply *reply, size_t text)
 {
@@ -45,8 +40,7 @@ enum shoal_err model_router_read(struct model_router *router, struct slice quest
         return err_set(why, SHOAL_EPROTO, "the generator found an answer outside of the text");
     }
     *answer = slice_make(text.data + got.begin, got.end - got.begin);
-    const float untold = answer->len > 0 ? READ_SCORE_USUAL : 0;
-    *score = isnan(got.score) ? untold : got.score;
+    *score = got.score;
     return SHOAL_OK;
 }
 
@@ -59,16 +53,10 @@ struct rank_attempt {
     struct rank_stats *stats;
 };
 
-/* A worker that tells no tokens also ignores the model's name, and does not say what it has cut. */
 static enum shoal_err rank_at_worker(struct model_route *route, const struct rank_attempt *a,
                                      struct errbuf *why)
 {
     const struct rank_request *r = a->request;
-    if (!route->is_default && route->model.version < 2) {
-        return err_set(why, SHOAL_EUNSUPPORTED,
-                       "%s is of an earlier version, which ranks only with its default model",
-                       route->worker);
-    }
     const struct inference_request request = {
         .model = slice_from_str(route->is_default ? NULL : route->name),
         .first = r->question,
@@ -88,9 +76,6 @@ static enum shoal_err rank_at_worker(struct model_route *route, const struct ran
         if (r->truncated != NULL && was_cut(&got, i)) {
             r->truncated[i] = true;
         }
-    }
-    if (r->is_paid && got.tokens == 0 && found > 0 && !isnan(a->scores[0])) {
-        return err_set(why, SHOAL_EUNSUPPORTED, "reranking by a generator of an earlier release");
     }
     return found == r->len
                ? SHOAL_OK
@@ -157,8 +142,7 @@ enum shoal_err model_router__call_worker(struct model_router *router, struct rpc
     const enum model_kind judge = call->rpc == &worker_entail_rpc ? MODEL_ENTAILMENT
                                                                   : MODEL_RERANKER;
     const struct model_call routed = { .wanted = { .kind = counts ? MODEL_EMBEDDER : judge,
-                                                   .model = request->model,
-                                                   .version = GENERATE_VERSION },
+                                                   .model = request->model },
                                        .deadline_ns = call->deadline_ns,
                                        .is_lookup = counts,
                                        .attempt = attempt_texts,
@@ -178,9 +162,7 @@ static enum shoal_err call_with_texts(struct model_router *router, const struct 
         return err_set(why, SHOAL_EINVAL, "%zu %s; at most %d", t->len,
                        rpc == &worker_entail_rpc ? "hypotheses" : "texts", WORKER_TEXTS_MAX);
     }
-    const enum shoal_err rc = model_router__call_worker(router, &call, why);
-    /* A worker of an earlier release refuses "locate" as unknown. */
-    TRY(rc == SHOAL_EPROTO && rpc == &worker_locate_rpc ? SHOAL_EUNSUPPORTED : rc);
+    TRY(model_router__call_worker(router, &call, why));
     return out->len == t->len
                ? SHOAL_OK
                : err_set(why, SHOAL_EPROTO, "%s: the generator's reply does not fit", rpc->name);

@@ -189,7 +189,7 @@ static size_t find_offer(const struct scheduler_worker *w, const struct placemen
         if (m->kind == request->kind && w->copies[i].is_allowed &&
             (request->model.len == 0 || scheduler_is_named(request->model, m->name)) &&
             (request->zones == NULL || zone_set_allows_any(request->zones, m->zones))) {
-            return m->version >= request->version ? i : w->report.models_len;
+            return i;
         }
     }
     return w->report.models_len;

@@ -20,7 +20,6 @@ struct prompt_digest;
 struct placement_request {
     enum model_kind kind;
     struct slice model;           /* Empty: each worker offers its default model of the kind. */
-    uint32_t version;             /* A model has at least this one (served_model.h). */
     const struct zone_set *zones; /* A model is in one of these. NULL: any will do. */
     const struct prompt_digest *prompt; /* NULL: it is no generation. */
     uint64_t max_tokens;                /* of a generation; 0: not known */

@@ -29,7 +29,6 @@
 #define DEFAULT_TIMEOUT_MS 60000
 #define ARENA_MAX ((size_t)2 * WIRE_MESSAGE_MAX) /* A request's texts are copied into it. */
 /* Gateways of every version have room for so many models in the first list of a registration. */
-#define FIRST_LIST_MAX 16
 
 struct worker_orders {
     struct copy_order order; /* the last one that was taken */
@@ -368,7 +367,6 @@ static void worker_orders_tell(struct model_worker *r, struct worker_facts *fact
         facts->order_state = ORDER_DONE;
     } else {
         facts->order_state = ORDER_FAILED;
-        /* A gateway of an earlier release finds the model's name before the first ": ". */
         struct errbuf trouble = { 0 };
         (void)err_set(&trouble, orders->rc, "%s: %s", orders->order.model,
                       err_why(&orders->why, orders->rc));
@@ -385,8 +383,7 @@ static void put_whole(char *out, size_t size, const char *text)
     (void)slice_put(out, size, 0, slice_from_str(strlen(text) < size ? text : ""));
 }
 
-/* Fills the registration, whose lists have room for all models. A gateway of an earlier version
- * refuses a first list that is too long or has a later kind of model. */
+/* Fills the registration, whose list has room for all models. */
 static void describe(struct model_worker *r, struct worker_registration *out)
 {
     put_whole(out->name, sizeof(out->name), r->name);
@@ -399,14 +396,11 @@ static void describe(struct model_worker *r, struct worker_registration *out)
     worker_orders_tell(r, &out->facts);
     r->changes_told = model_cache_changes(r->cache);
     const size_t len = model_cache_list(r->cache, out->models);
-    for (size_t i = 0, known = 0; i < len; i++) {
+    for (size_t i = 0; i < len; i++) {
         struct served_model m = out->models[i];
-        const bool is_known = m.kind <= MODEL_READER && known < FIRST_LIST_MAX;
-        known += is_known;
         m.version = GENERATE_VERSION;
         if (m.kind != MODEL_EMBEDDER || m.dim > 0) {
-            *(is_known ? &out->models[out->models_len++]
-                       : &out->more_models[out->more_models_len++]) = m;
+            out->models[out->models_len++] = m;
         }
     }
 }
@@ -425,10 +419,8 @@ static enum shoal_err register_at(struct model_worker *r, size_t at, struct errb
     static const struct rpc register_rpc = { .name = WORKER_REGISTER_CALL,
                                              .request = &worker_registration_type,
                                              .reply = &worker_instructions_type };
-    struct served_model models[2][MODELS_MAX];
-    struct worker_registration own = { .release = CLUSTER_VERSION_OWN,
-                                       .models = models[0],
-                                       .more_models = models[1] };
+    struct served_model models[MODELS_MAX];
+    struct worker_registration own = { .release = CLUSTER_VERSION_OWN, .models = models };
     struct worker_instructions reply;
     SCOPED(arena_release) struct arena arena = arena_make(WIRE_MESSAGE_MAX);
     SCOPED(worker_link_close) struct worker_link *other = NULL;

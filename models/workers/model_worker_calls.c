@@ -76,7 +76,6 @@ const struct rpc worker_read_rpc = {
     .name = "read",
     .request = REQUEST_TYPE({ TEXT("question", first) }, { TEXT("text", text) }, { MODEL }),
     .reply = JSON_TYPE(.size = sizeof(struct inference_reply),
-                       .defaults = &(const struct inference_reply){ .score = NAN },
                        JSON_MEMBERS({ NUMBER(begin) }, { NUMBER(end) }, { NUMBER(score) })),
     .handler = read_text,
 };

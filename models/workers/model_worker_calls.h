@@ -25,7 +25,7 @@ struct inference_request {
 
 struct inference_reply {
     uint64_t begin, end; /* of the answer in the text that was read */
-    float score;         /* of that answer; NaN if a worker of an earlier version tells none */
+    float score;         /* of that answer */
     /* A call has one of these lists. */
     const float *floats; /* scores, or all vectors one after the other */
     struct answer_location *locations;

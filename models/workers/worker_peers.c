@@ -208,7 +208,7 @@ enum shoal_err worker_peers_list(struct worker_peers *peers, const char *model,
     take_workers(&own, first.url, peers->own_url, out);
     for (size_t i = 0; i < own.len; i++) {
         struct worker_listing other = { .len = 0 };
-        /* A gateway that is down, or of an earlier version, has no workers to offer. */
+        /* A gateway that is down has no workers to offer. */
         if (own.list[i].is_gateway &&
             ask_gateway(peers, &own.list[i], name, &arena, &other, NULL) == SHOAL_OK) {
             take_workers(&other, own.list[i].url, "", out);

@@ -74,7 +74,8 @@ def calls(s):
             (["catalog.append", {"do": "seats", "cluster": 5, "revision": 0, "members": 1,
                                  "replicas": [{"node": 1, "member": 1, "joined": False,
                                                "comes": False, "leaves": False}]}], b""),
-            (["generator.register", {"name": "g", "url": "tcp://127.0.0.1:1", "models": [
+            (["generator.register", {"name": "g", "release": 6, "url": "tcp://127.0.0.1:1",
+                                     "models": [
                 {"name": "m", "kind": "embedder", "dim": 4}]}], b"")]
 
 

@@ -60,8 +60,8 @@ static void test_inference_calls_keep_their_text(void **state)
 static void test_a_request_to_generate_keeps_its_text(void **state)
 {
     static const char *const requests[] = {
-        "{\"messages\":[{\"role\":\"user\",\"content\":\"\"}],\"stop\":[],\"max_tokens\":0,"
-        "\"temperature\":0.5,\"seed\":0}",
+        "{\"chat\":[{\"role\":\"user\",\"content\":\"\"}],\"stop\":[],\"max_tokens\":0,"
+        "\"temperature\":0.5,\"seed\":0,\"version\":2,\"format\":0}",
         "{\"chat\":[],\"max_tokens\":4,\"seed\":1,\"version\":2,\"prompt\":\"p\","
         "\"prompt_is_plain\":false,\"tools\":[{\"name\":\"f\",\"strict\":false}],\"tool_choice\":2,"
         "\"parallel_tool_calls\":false,\"format\":0,\"top_logprobs\":0}",
@@ -72,11 +72,20 @@ static void test_a_request_to_generate_keeps_its_text(void **state)
         SCOPED(buf_release) struct buf printed = buf_make(BYTES_MAX);
         struct generator_request request;
         assert_int_equal(parse_generation(requests[i], &arena, &request), SHOAL_OK);
-        assert_true(provider_terms_of(&request).is_clients); /* None were sent. */
-        request.terms = NULL;
         assert_int_equal(JSON_BUILD(&printed, KV_BY(NULL, generate_json_put, &request)), SHOAL_OK);
         assert_string_equal(buf_cstr(&printed), requests[i]);
     }
+}
+
+static void test_a_plain_chat_of_a_gateway_of_0_6_is_read(void **state)
+{
+    SCOPED(arena_release) struct arena arena = arena_make(BYTES_MAX);
+    struct generator_request request;
+    (void)state;
+    assert_int_equal(parse_generation("{\"messages\":[{\"role\":\"user\",\"content\":\"Hi\"}]}",
+                                      &arena, &request),
+                     SHOAL_OK);
+    assert_true(request.messages_len == 1 && slice_is(request.messages[0].content, "Hi"));
 }
 
 static void test_a_malformed_or_later_request_to_generate_is_refused(void **state)
@@ -113,6 +122,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_inference_calls_keep_their_text),
         cmocka_unit_test(test_a_request_to_generate_keeps_its_text),
+        cmocka_unit_test(test_a_plain_chat_of_a_gateway_of_0_6_is_read),
         cmocka_unit_test(test_a_malformed_or_later_request_to_generate_is_refused),
         cmocka_unit_test(test_an_order_of_a_later_kind_leaves_the_rest_of_its_reply),
     };

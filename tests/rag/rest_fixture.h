@@ -239,7 +239,7 @@ static inline void register_script(struct rest_fixture *f)
     char text[512];
     (void)snprintf(
         text, sizeof(text),
-        "{\"name\":\"g\",\"url\":\"%s\",\"models\":["
+        "{\"release\":6,\"name\":\"g\",\"url\":\"%s\",\"models\":["
         "{\"name\":\"mapper\",\"kind\":\"embedder\",\"dim\":3,\"context\":512},"
         "{\"name\":\"talker\",\"kind\":\"generator\",\"context\":2048,\"parameters\":1000,"
         "\"version\":2}%s]}",

@@ -350,8 +350,6 @@ static void test_no_score_is_made_up(void **state)
     struct rest_fixture *f = *state;
     serve_reranker(f, "{\"scores\":[1,null],\"tokens\":5}");
     assert_status(ask(f, "POST /v2/rerank", body), 408);
-    serve_reranker(f, "{\"scores\":[1,2]}"); /* An earlier release tells no tokens. */
-    assert_status(ask(f, "POST /v2/rerank", body), 501);
     HAS(answer(f, "POST /v2/rerank", "{'query':'q','documents':[]}"), "'results':[]");
 }
 

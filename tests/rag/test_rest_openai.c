@@ -53,10 +53,10 @@ static void test_what_is_asked_reaches_the_generator(void **state)
         "\"stop\":\"END\",\"n\":1,\"user\":\"u\",\"tools\":[],\"logprobs\":false}");
     assert_status(r, 200);
     const struct http_reply told = { .body = f->script.request };
-    assert_has(told, "{\"messages\":[{\"role\":\"system\",\"content\":\"be brief\"},{\"role\":"
+    assert_has(told, "{\"chat\":[{\"role\":\"system\",\"content\":\"be brief\"},{\"role\":"
                      "\"user\",\"content\":\"ab\"}],\"tenant\":\"");
     assert_has(told, "\"stop\":[\"END\"],\"max_tokens\":33,\"temperature\":0.5,\"top_p\":0.25,"
-                     "\"seed\":9}");
+                     "\"seed\":9,");
 }
 
 /* What is not given is the model's own to choose. */
@@ -166,8 +166,8 @@ static void test_messages_of_older_chats_are_taken(void **state)
                        "{\"messages\":[%s,{\"role\":\"user\",\"content\":\"q\"}]}",
                        cases[i].message);
         assert_status(ask(f, CHAT, body), 200);
-        (void)snprintf(told, sizeof(told),
-                       "{\"messages\":[%s{\"role\":\"user\",\"content\":\"q\"}],", cases[i].told);
+        (void)snprintf(told, sizeof(told), "{\"chat\":[%s{\"role\":\"user\",\"content\":\"q\"}],",
+                       cases[i].told);
         if (strncmp(f->script.request, told, strlen(told)) != 0) {
             fail_msg("%s gave %s", cases[i].message, f->script.request);
         }
@@ -485,7 +485,7 @@ static void test_the_router_brings_verdicts_of_entailment(void **state)
     struct json_doc *doc = NULL;
     char text[256];
     (void)snprintf(text, sizeof(text),
-                   "{\"name\":\"g\",\"url\":\"%s\",\"models\":[],\"more_models\":"
+                   "{\"release\":6,\"name\":\"g\",\"url\":\"%s\",\"models\":"
                    "[{\"name\":\"judge\",\"kind\":\"entailment\",\"version\":2}]}",
                    transport_listener_url(f->listener));
     assert_int_equal(json_parse(slice_from_str(text), &doc, NULL), SHOAL_OK);

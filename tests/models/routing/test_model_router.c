@@ -57,8 +57,9 @@ static enum shoal_err register_models(struct fixture *f, const char *lists)
     struct json_doc *doc = NULL;
     struct buf text;
     buf_init(&text, 1u << 16);
-    assert_int_equal(buf_printf(&text, "{\"name\":\"g\",\"url\":\"tcp://127.0.0.1:1\",%s}", lists),
-                     SHOAL_OK);
+    assert_int_equal(
+        buf_printf(&text, "{\"release\":6,\"name\":\"g\",\"url\":\"tcp://127.0.0.1:1\",%s}", lists),
+        SHOAL_OK);
     assert_int_equal(json_parse(buf_slice(&text), &doc, NULL), SHOAL_OK);
     const enum shoal_err rc = model_router_register(f->model_router, json_root(doc), NULL);
     json_free(doc);
@@ -72,9 +73,7 @@ static enum shoal_err find(struct fixture *f, enum model_kind kind, const char *
     return model_router_find(f->model_router, kind, slice_from_str(name), out, NULL);
 }
 
-/* A gateway refuses a registration whose first list has what it does not know: so it was, and so
- * those of before do. The second list is for that. */
-static void test_kinds_of_a_later_version_are_passed_over(void **state)
+static void test_both_lists_of_a_worker_of_0_6_count(void **state)
 {
     struct fixture *f = *state;
     struct served_model m;
@@ -86,47 +85,31 @@ static void test_kinds_of_a_later_version_are_passed_over(void **state)
                                         "{\"name\":\"u\",\"kind\":\"generator\"}]"),
                      SHOAL_OK);
     assert_int_equal(find(f, MODEL_GENERATOR, "u", &m), SHOAL_OK);
-    assert_int_equal(m.read_tokens_per_s, 0); /* as of a generator of before, which tells none */
+    assert_int_equal(m.read_tokens_per_s, 0);
     assert_int_equal(find(f, MODEL_GENERATOR, "", &m), SHOAL_OK);
     assert_string_equal(m.name, "t");
     assert_int_equal(m.read_tokens_per_s, 300);
 }
 
-/* Gateways of earlier versions would refuse all of this gateway's models for one of a later kind.
- */
-static void test_other_gateways_get_later_kinds_in_the_second_list(void **state)
+static void test_a_worker_before_0_6_is_refused_by_name(void **state)
 {
+    static const char *const cases[][2] = {
+        { "{\"name\":\"g\",\"url\":\"tcp://127.0.0.1:1\"," MODEL "}",
+          "worker g runs a release before 0.5.0" },
+        { "{\"name\":\"h\",\"release\":5,\"url\":\"tcp://127.0.0.1:1\"," MODEL "}",
+          "worker h runs release 0.5.0" },
+    };
     struct fixture *f = *state;
-    struct buf text;
-    struct json_writer w;
-    assert_int_equal(
-        register_models(f, MODEL ",\"more_models\":[{\"name\":\"j\",\"kind\":\"entailment\"}]"),
-        SHOAL_OK);
-    buf_init(&text, 1u << 16);
-    json_writer_init(&w, &text);
-    model_router_print(model_router_local(f->model_router), "here", "tcp://127.0.0.1:2", "", &w);
-    const char *second = strstr(buf_cstr(&text), "more_models");
-    assert_non_null(second);
-    assert_true(strstr(text.data, "generator") < second &&
-                second < strstr(text.data, "entailment"));
-    buf_release(&text);
-}
-
-/* Such a worker would answer with its default model. */
-static void test_an_earlier_worker_is_not_asked_for_another_reranker(void **state)
-{
-    struct fixture *f = *state;
-    const struct slice text = SLICE_LIT("t");
-    const struct rank_request request = { .model = SLICE_LIT("b"), .texts = &text, .len = 1 };
-    struct rank_stats stats;
-    float score = 0;
-    assert_int_equal(register_models(f, "\"models\":[{\"name\":\"a\",\"kind\":\"reranker\"},"
-                                        "{\"name\":\"b\",\"kind\":\"reranker\"}]"),
-                     SHOAL_OK);
-    assert_int_equal(model_router_rank(f->model_router, &request,
-                                       (struct model_wait){ .deadline_ns = 2 * START_NS }, &score,
-                                       &stats, NULL),
-                     SHOAL_EUNSUPPORTED);
+    struct served_model m;
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        SCOPED(json_free) struct json_doc *doc = NULL;
+        struct errbuf why = { 0 };
+        assert_int_equal(json_parse(slice_from_str(cases[i][0]), &doc, NULL), SHOAL_OK);
+        assert_int_equal(model_router_register(f->model_router, json_root(doc), &why),
+                         SHOAL_EUNSUPPORTED);
+        assert_non_null(strstr(why.text, cases[i][1]));
+        assert_int_equal(model_router_list(f->model_router, &m, 1), 0);
+    }
 }
 
 /* Registers one of these names at an address of its own, with the model t. */
@@ -136,7 +119,8 @@ static void register_sleeper(struct fixture *f, const char *name, int port, bool
     struct buf text;
     buf_init(&text, 1u << 16);
     assert_int_equal(buf_printf(&text,
-                                "{\"name\":\"%s\",\"url\":\"tcp://127.0.0.1:%d\",\"models\":["
+                                "{\"release\":6,"
+                                "\"name\":\"%s\",\"url\":\"tcp://127.0.0.1:%d\",\"models\":["
                                 "{\"name\":\"t\",\"kind\":\"generator\",\"asleep\":%s}]}",
                                 name, port, asleep ? "true" : "false"),
                      SHOAL_OK);
@@ -170,7 +154,8 @@ static void register_worker(struct fixture *f, unsigned context, bool is_remote)
     struct buf text;
     buf_init(&text, 1u << 16);
     assert_int_equal(buf_printf(&text,
-                                "{\"name\":\"w%u\",\"url\":\"tcp://127.0.0.1:%u\",\"models\":["
+                                "{\"release\":6,"
+                                "\"name\":\"w%u\",\"url\":\"tcp://127.0.0.1:%u\",\"models\":["
                                 "{\"name\":\"t\",\"kind\":\"generator\",\"context\":%u}]}",
                                 context, context, context),
                      SHOAL_OK);
@@ -233,32 +218,6 @@ static void test_the_default_policy_weighs_requests_then_memory_then_distance(vo
         assert_int_equal(placement_fewest_requests.choose(&request, list, len),
                          len < 5 ? len - 1 : 3);
     }
-}
-
-static void test_an_earlier_generator_gets_no_request_that_it_would_misread(void **state)
-{
-    struct fixture *f = *state;
-    struct errbuf why = { 0 };
-    struct generate_stats stats;
-    struct buf json;
-    const struct chat_message message = { .role = SLICE_LIT("user"), .content = SLICE_LIT("Hi") };
-    struct generator_request chat = { .messages = &message, .messages_len = 1 };
-    assert_int_equal(generate_json_version(&chat), 1);
-    chat.sampling.presence_penalty = 1;
-    buf_init(&json, 1u << 16);
-    struct json_writer w;
-    json_writer_init(&w, &json);
-    json_begin_object(&w);
-    generate_json_put(&w, &chat);
-    json_end_object(&w);
-    assert_null(strstr(buf_cstr(&json), "\"messages\"")); /* Without them it would refuse. */
-    const struct generate_request request = { .chat = &chat, .deadline_ns = UINT64_MAX };
-    const struct generate_listener listener = { .arg = NULL };
-    assert_int_equal(register_models(f, MODEL), SHOAL_OK);
-    assert_int_equal(model_router_generate(f->model_router, &request, &listener, &stats, &why),
-                     SHOAL_EUNSUPPORTED);
-    assert_non_null(strstr(why.text, "earlier release"));
-    buf_release(&json);
 }
 
 static void test_only_plain_text_goes_on_at_another_generator(void **state)
@@ -398,7 +357,9 @@ static void test_a_refusal_quotes_the_pins_that_cause_it(void **state)
     assert_refused(f, "u", "--pin u=x,");
     assert_refused(f, "v", "no generator with");
     assert_false(model_router_withholds(f->model_router, MODEL_EMBEDDER, SLICE_LIT("t"), NULL));
-    assert_int_equal(register_models(f, MODEL ",\"order_trouble\":\"t: not signed\""), SHOAL_OK);
+    assert_int_equal(register_models(f, MODEL ",\"failed_model\":\"t\","
+                                              "\"order_trouble\":\"t: not signed\""),
+                     SHOAL_OK);
     assert_refused(f, "t", "worker g could not take t: not signed");
     struct errbuf why = { 0 };
     assert_true(model_router_withholds(f->model_router, MODEL_GENERATOR, SLICE_LIT("u"), &why));
@@ -443,17 +404,12 @@ static void test_a_model_is_trusted_only_if_each_of_its_copies_is(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(test_kinds_of_a_later_version_are_passed_over, setup,
+        cmocka_unit_test_setup_teardown(test_both_lists_of_a_worker_of_0_6_count, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_a_worker_before_0_6_is_refused_by_name, setup,
                                         teardown),
-        cmocka_unit_test_setup_teardown(test_other_gateways_get_later_kinds_in_the_second_list,
-                                        setup, teardown),
-        cmocka_unit_test_setup_teardown(test_an_earlier_worker_is_not_asked_for_another_reranker,
-                                        setup, teardown),
         cmocka_unit_test_setup_teardown(test_a_model_that_is_awake_is_preferred, setup, teardown),
         cmocka_unit_test_setup_teardown(test_another_placement_policy_is_obeyed, setup, teardown),
         cmocka_unit_test(test_the_default_policy_weighs_requests_then_memory_then_distance),
-        cmocka_unit_test_setup_teardown(
-            test_an_earlier_generator_gets_no_request_that_it_would_misread, setup, teardown),
         cmocka_unit_test(test_only_plain_text_goes_on_at_another_generator),
         cmocka_unit_test_setup_teardown(test_a_silent_generator_is_not_used, setup, teardown),
         cmocka_unit_test_setup_teardown(test_an_expected_generator_is_waited_for, setup, teardown),

@@ -262,7 +262,7 @@ static void test_only_a_worker_with_memory_is_told_to_fetch_and_not_again_after_
 {
     struct fleet *f = *state;
     f->reports[1].models_len = f->reports[2].models_len = 0;
-    f->reports[1].facts.memory_bytes = 0; /* It is of an earlier release. */
+    f->reports[1].facts.memory_bytes = 0; /* It does not know its memory. */
     pass(f, 0);
     (void)place(f, "a", "", ALL);
     pass(f, 1);

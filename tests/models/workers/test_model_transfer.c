@@ -105,7 +105,7 @@ static struct source *add_source(int i)
     assert_int_equal(transport_listen(t.transport, text, on_source_request, s, &s->listener, NULL),
                      SHOAL_OK);
     snprintf(text, sizeof(text),
-             "{\"name\":\"w%d\",\"url\":\"mem://w%d\","
+             "{\"release\":6,\"name\":\"w%d\",\"url\":\"mem://w%d\","
              "\"models\":[{\"name\":\"m\",\"kind\":\"generator\"}]}",
              i, i);
     assert_int_equal(json_parse(slice_from_str(text), &doc, NULL), SHOAL_OK);
