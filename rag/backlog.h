@@ -7,9 +7,6 @@
  * the member counts them, and a key in the collection's settings tells that there may be some. The
  * job of rag/ingest/backfill.h embeds them.
  *
- * Gateways of 0.4.0 take every ticket for a missing vector. While the cluster version is below
- * 0.5.0, the job therefore removes the tickets of points that have their vectors.
- *
  * struct backlog is what the requests of one process share with that job. It is lost without
  * harm.
  *

@@ -1,8 +1,6 @@
 #include "rag/payload_index.h"
 
 #include "server/collection/strict_hold.h"
-#include "server/directory/directory_version.h"
-#include "server/gateway/gateway_config.h"
 
 #include <stdio.h>
 
@@ -37,7 +35,7 @@ static enum shoal_err create(const struct collection *c, const struct query_cont
 }
 
 static enum shoal_err ensure(struct gateway *g, const struct collection *part,
-                             const struct query_context *ctx, const char *field, bool has_hashes,
+                             const struct query_context *ctx, const char *field, const char *schema,
                              struct errbuf *why)
 {
     SCOPED(collection_unref) struct collection *c = NULL;
@@ -47,21 +45,19 @@ static enum shoal_err ensure(struct gateway *g, const struct collection *part,
     if (payload_index_find(&info, field) != NULL) {
         return SHOAL_OK;
     }
-    const bool is_text = has_hashes &&
-                         directory_version(gateway_parts(g)->directory) >= CLUSTER_0_5;
-    return create(c, ctx, field, is_text ? TEXT_INDEX : KEYWORD_INDEX, why);
+    return create(c, ctx, field, schema, why);
 }
 
 enum shoal_err payload_index_ensure(struct gateway *g, const struct collection *part,
                                     const struct query_context *ctx, const char *field,
                                     struct errbuf *why)
 {
-    return ensure(g, part, ctx, field, false, why);
+    return ensure(g, part, ctx, field, KEYWORD_INDEX, why);
 }
 
 enum shoal_err payload_index_ensure_hashes(struct gateway *g, const struct collection *part,
                                            const struct query_context *ctx, const char *field,
                                            struct errbuf *why)
 {
-    return ensure(g, part, ctx, field, true, why);
+    return ensure(g, part, ctx, field, TEXT_INDEX, why);
 }

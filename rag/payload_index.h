@@ -1,5 +1,5 @@
 /* Payload index: the indexes that Shoal itself needs in a collection of documents. They are made
- * at their first use, since the collection may be from an earlier version.
+ * at their first use.
  *
  * Threads: any; blocks. */
 #ifndef SHOAL_RAG_PAYLOAD_INDEX_H
@@ -17,7 +17,7 @@ SHOAL_MUST_CHECK enum shoal_err payload_index_ensure(struct gateway *g,
                                                      const struct query_context *ctx,
                                                      const char *field, struct errbuf *why);
 /* In a keyword index each new hash costs a page of the B-tree. So this makes a text index, whose
- * segments are written in sequence, unless a node is too old to look values up in one. */
+ * segments are written in sequence. */
 SHOAL_MUST_CHECK enum shoal_err payload_index_ensure_hashes(struct gateway *g,
                                                             const struct collection *part,
                                                             const struct query_context *ctx,

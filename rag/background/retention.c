@@ -10,7 +10,6 @@
 #include "rag/payload_index.h"
 #include "rag/source/source_settings.h"
 #include "server/auth/internal_collection.h"
-#include "server/directory/directory_version.h"
 #include "server/directory/record_change.h"
 #include "server/directory/vitals.h"
 #include "server/documents/payload.h"
@@ -297,11 +296,6 @@ static enum shoal_err create_collection(struct call *call, struct slice name)
     const struct query_context ctx = context_of(call);
     const struct collection *c = NULL;
     struct collection_settings settings = { .has_readers = true };
-    /* Earlier processes do not keep tenants out of the internal collections. */
-    if (directory_require(call_directory(call), CLUSTER_0_4, "keeping uploads and responses",
-                          &call->why) != SHOAL_OK) {
-        return SHOAL_EUNAVAILABLE;
-    }
     if (call->ctx.zones != NULL) {
         TRY(settings_set_zones(&settings, call->ctx.zones->list, call->arena));
     }

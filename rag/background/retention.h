@@ -7,8 +7,8 @@
  *     payload: {"id", "list" (a digest of its kind and owner), "tenant"?, "expires_at", "bytes",
  *               "blocks", "purpose"?, "document"?, and a link for each collection with its text}
  *
- * Gateways of earlier versions would show these collections to tenants. So they have `has_readers`
- * from the start, which those refuse. A collection of such a name without it is somebody else's.
+ * These collections have `has_readers` from the start. One of such a name without it is somebody
+ * else's.
  *
  * A job deletes what has expired, including the collections of expired vector stores.
  *

@@ -9,7 +9,6 @@
 #include "rag/background/source_job.h"
 #include "rag/payload_index.h"
 #include "server/catalog/settings_access.h"
-#include "server/directory/directory_version.h"
 #include "server/documents/payload.h"
 #include "server/gateway/gateway_config.h"
 #include "shard/filter/filter_term.h"
@@ -165,9 +164,6 @@ static enum shoal_err try_entry(struct source_job *job, struct arena *arena, str
         return err_set(why, SHOAL_ECANCELED, "the collection is gone");
     }
     TRY(settings_parse(slice_from_str(c->settings), arena, &s, why));
-    if (s.access.rules.len == 0) {
-        TRY(source_rules_check_version(job->gateway, why));
-    }
     return set_entry(job, &s, arena, why);
 }
 
@@ -181,12 +177,6 @@ static enum shoal_err store_entry(struct source_job *job, uint64_t deadline_ns, 
     TRY(gateway_collection(job->gateway, job->collection, &c, why));
     TRY(gateway_change_collection(job->gateway, job->collection, set_entry, job, deadline_ns, why));
     return try_entry(job, arena, why);
-}
-
-enum shoal_err source_rules_check_version(struct gateway *g, struct errbuf *why)
-{
-    return directory_require(gateway_parts(g)->directory, CLUSTER_0_5,
-                             "rules for readers at this gateway", why);
 }
 
 enum shoal_err source_rules_apply(struct source_job *job, uint64_t deadline_ns, struct errbuf *why)

@@ -23,11 +23,8 @@ struct source_rules {
 };
 
 void source_rules_release(struct source_rules *r);
-/* SHOAL_EUNAVAILABLE: some process would ignore the rules, so they are left to its stamps. */
-SHOAL_MUST_CHECK enum shoal_err source_rules_check_version(struct gateway *g, struct errbuf *why);
-/* Gives the collection the rules that the record has now. SHOAL_EUNAVAILABLE: some process has an
- * earlier version. SHOAL_ECANCELED: the job no longer fits the record. Else as collection_change.
- */
+/* Gives the collection the rules that the record has now. SHOAL_ECANCELED: the job no longer fits
+ * the record. Else as collection_change. */
 SHOAL_MUST_CHECK enum shoal_err source_rules_apply(struct source_job *job, uint64_t deadline_ns,
                                                    struct errbuf *why);
 /* Makes an object with only the job's entry of `all`, or the patch that retires it. It is empty

@@ -18,8 +18,7 @@ enum shoal_err source_stamps_adopt(struct service_store *store, struct call *cal
     const struct catalog_collection *c = catalog_map_find(m, call->names[0]);
     struct collection_settings s = { .shards = 0 };
     struct slice entry = { 0 };
-    if (c == NULL || c->shards_len == 0 || c->shards[0].id == job->rules.adopted ||
-        source_rules_check_version(call->gateway, &(struct errbuf){ 0 }) != SHOAL_OK) {
+    if (c == NULL || c->shards_len == 0 || c->shards[0].id == job->rules.adopted) {
         return SHOAL_OK;
     }
     TRY(settings_parse(slice_from_str(c->settings), call->arena, &s, &call->why));

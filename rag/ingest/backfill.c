@@ -5,7 +5,6 @@
 #include "rag/ingest/backfill_pass.h"
 #include "rag/payload_index.h"
 #include "rag/source/source_settings.h"
-#include "server/directory/directory_version.h"
 #include "server/gateway/gateway_config.h"
 #include "shard/filter/filter.h"
 
@@ -51,7 +50,7 @@ static bool is_stopping(const struct backfill *f)
 /* --- finding work ----------------------------------------------------------------------------- */
 
 static enum shoal_err add_pass(struct backfill_round *r, const char *collection,
-                               struct slice ticket, const struct filter *only, bool settles)
+                               struct slice ticket, const struct filter *only)
 {
     struct backfill_pass *p = arena_alloc(&r->arena, sizeof(*p));
     if (p == NULL) {
@@ -61,7 +60,6 @@ static enum shoal_err add_pass(struct backfill_round *r, const char *collection,
                                  .collection = collection,
                                  .ticket = ticket,
                                  .only = only,
-                                 .settles = settles,
                                  .next = r->passes };
     r->passes = p;
     r->open++;
@@ -73,10 +71,9 @@ static enum shoal_err add_tickets(struct backfill_round *r, const char *name,
                                   const struct filter *only, struct errbuf *why)
 {
     const struct query_context ctx = backfill_context(r->gateway, &r->arena);
-    const bool settles = directory_version(gateway_parts(r->gateway)->directory) < CLUSTER_0_5;
     const struct filter *parts[2] = { only, NULL };
     struct query_facet facet = { SLICE_LIT(BACKLOG_MEMBER), OP_POINTS_MAX, NULL };
-    if ((!settles && backlog_filter(&r->arena, &parts[1]) != SHOAL_OK) ||
+    if (backlog_filter(&r->arena, &parts[1]) != SHOAL_OK ||
         filter_all(parts, 2, &r->arena, &facet.filter) != SHOAL_OK) {
         return SHOAL_ENOMEM;
     }
@@ -88,13 +85,13 @@ static enum shoal_err add_tickets(struct backfill_round *r, const char *name,
     const struct shard_field *index = payload_index_find(&info, BACKLOG_MEMBER);
     if (index == NULL) {
         TRY(payload_index_ensure(r->gateway, c, &ctx, BACKLOG_MEMBER, why)); /* It was deleted. */
-    } else if (index->points > 0 || settles) {
+    } else if (index->points > 0) {
         TRY(query_facet(c, &ctx, &facet, &tickets, why));
     }
     for (size_t i = 0; i < tickets.len; i++) {
         const struct scalar *ticket = &tickets.hits[i].value;
         if (ticket->kind == SCALAR_TEXT && ticket->text.len > 0) {
-            TRY(add_pass(r, name, ticket->text, facet.filter, settles));
+            TRY(add_pass(r, name, ticket->text, facet.filter));
         }
     }
     return SHOAL_OK;
@@ -108,7 +105,7 @@ static enum shoal_err add_collection(struct backfill_round *r, const struct cata
     /* Outside the zones a pass would only record its refusal as the collection's problem. */
     if (schema_find_standby(&c->schema, &spaces[0], &spaces[1]) &&
         gateway_check_zones(r->gateway, &c->zones, NULL) == SHOAL_OK &&
-        add_pass(r, c->name, key, NULL, false) != SHOAL_OK) {
+        add_pass(r, c->name, key, NULL) != SHOAL_OK) {
         return SHOAL_ENOMEM;
     }
     const enum shoal_err rc = backlog_key(r->gateway, c->name, &r->arena, &key, why);

@@ -213,21 +213,6 @@ static enum shoal_err fill(struct backfill_pass *p, const struct collection *c,
     return rc == SHOAL_OK ? stored : rc;
 }
 
-/* Takes the ticket from those points of the page that have all their vectors by now. */
-static enum shoal_err settle(struct backfill_pass *p, const struct collection *c,
-                             const struct point_id *ids, size_t len, struct errbuf *why)
-{
-    const struct slice member = SLICE_LIT("[\"" BACKLOG_MEMBER "\"]");
-    struct op op = { .kind = OP_DELETE_PAYLOAD, .payloads = &member };
-    struct query_written written;
-    uint32_t standby = 0;
-    const bool has_standby = schema_find(&c->schema, SLICE_LIT(SPACE_STANDBY), &standby);
-    TRY(filter_build(WHERE_ALL(WHERE_HAS_ID(ids, len), WHERE_HAS_VECTOR(""),
-                               has_standby ? WHERE_HAS_VECTOR(SPACE_STANDBY) : WHERE(NULL)),
-                     p->ctx.arena, &op.filter));
-    return query_write(c, &p->ctx, &op, SHARD_VISIBLE, &written, why);
-}
-
 /* The operator has asked for the standby's vectors, so no tenant pays for them. */
 static enum shoal_err fill_page(struct backfill_pass *p, const struct collection *c,
                                 const struct shard_fetch *what, struct query_records page,
@@ -246,8 +231,7 @@ static enum shoal_err fill_page(struct backfill_pass *p, const struct collection
         TRY(fill(p, c, &standby, &unpaid, &page, why));
         TRY(query_fetch(c, &p->ctx, ids, len, what, &page, why));
     }
-    TRY(fill(p, c, c, &p->ctx, &page, why));
-    return p->settles ? settle(p, c, ids, len, why) : SHOAL_OK;
+    return fill(p, c, c, &p->ctx, &page, why);
 }
 
 /* A standby leaves the points of the backlog to their tickets. */

@@ -14,7 +14,6 @@ struct backfill_pass {
     const char *collection;
     struct slice ticket;       /* empty: the pass is for the standby */
     const struct filter *only; /* of the ticket's points; may be NULL */
-    bool settles;              /* It removes the ticket from points that have their vectors. */
     bool is_urgent;            /* A question waits for it. */
     struct backfill_pass *next;
 

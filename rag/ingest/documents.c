@@ -15,7 +15,6 @@
 #include "rag/parts.h"
 #include "rag/retrieve/passages.h"
 #include "rag/retrieve/word_index.h"
-#include "server/directory/directory_version.h"
 #include "server/gateway/gateway_config.h"
 
 #include <inttypes.h>
@@ -25,16 +24,12 @@ static struct documents_batch batch_for(struct gateway *g, struct strict_request
                                         const struct documents_request *request,
                                         const uint8_t *op_id)
 {
-    const bool is_mixed = collection_owner(r.collection).len > 0 &&
-                          directory_version(gateway_parts(g)->directory) < CLUSTER_0_3;
     return (struct documents_batch){ .gateway = g,
                                      .request = r,
                                      .ctx = r.ctx,
                                      .collection = r.collection,
                                      .op_id = op_id,
-                                     .cache = request->cache,
-                                     .place = is_mixed ? DOCUMENTS_HEAD_FORMER
-                                                       : DOCUMENTS_HEAD_PRESENT };
+                                     .cache = request->cache };
 }
 
 /* --- put ------------------------------------------------------------------------------------ */
@@ -145,8 +140,7 @@ static enum shoal_err put(struct gateway *g, struct document_progress *progress,
                           r.why));
     TRY(collection_check_key(b.collection, r.why)); /* at once, not after minutes of embedding */
     TRY(hold_put(&b));
-    /* Earlier gateways would miss the passages of a backlog, so all is embedded now. */
-    if (request->defers && directory_version(gateway_parts(g)->directory) >= CLUSTER_0_4) {
+    if (request->defers) {
         TRY(backlog_open(g, b.collection, b.ctx, request->caller, &b.ticket, r.why));
     }
     TRY(store_with_progress(&b, progress, request, r.why));

@@ -58,9 +58,8 @@ static enum shoal_err find_former(struct documents_batch *b, struct document_in 
         }
         d->former_points = former;
         if (former == NULL ||
-            documents_place_ids(b->collection,
-                                documents_head_id_at(b->collection, b->place, d->key), head, arena,
-                                d->points, d->chunks_len) != SHOAL_OK) {
+            documents_place_ids(b->collection, documents_head_id(b->collection, d->key), head,
+                                arena, d->points, d->chunks_len) != SHOAL_OK) {
             return SHOAL_ENOMEM;
         }
     }

@@ -67,25 +67,16 @@ struct point_id documents_former_id(const struct collection *c, struct point_id 
     return former_id(owner_of(c), id);
 }
 
-static struct point_id head_id(struct slice owner, enum documents_head_place place,
-                               struct slice key)
+static struct point_id head_id(struct slice owner, struct slice key)
 {
-    if (owner.len > 0 && place == DOCUMENTS_HEAD_PRESENT) {
-        return own_id_make(owner, key);
-    }
-    return former_id(
-        owner, uuid_of(hash64_seeded(key.data, key.len, 1), hash64_seeded(key.data, key.len, 2)));
+    return owner.len > 0
+               ? own_id_make(owner, key)
+               : uuid_of(hash64_seeded(key.data, key.len, 1), hash64_seeded(key.data, key.len, 2));
 }
 
 struct point_id documents_head_id(const struct collection *c, struct slice key)
 {
-    return head_id(owner_of(c), DOCUMENTS_HEAD_PRESENT, key);
-}
-
-struct point_id documents_head_id_at(const struct collection *c, enum documents_head_place place,
-                                     struct slice key)
-{
-    return head_id(owner_of(c), place, key);
+    return head_id(owner_of(c), key);
 }
 
 static uint64_t fold(uint64_t a, uint64_t b)
@@ -272,12 +263,9 @@ static enum shoal_err read_other(const struct shard_record *r, struct arena *are
 }
 
 static enum shoal_err fetch(const struct collection *c, struct slice owner,
-                            enum documents_head_place place, const struct query_context *ctx,
-                            const struct slice *keys, size_t len, struct documents_head *out,
-                            struct errbuf *why)
+                            const struct query_context *ctx, const struct slice *keys, size_t len,
+                            struct documents_head *out, struct errbuf *why)
 {
-    const enum documents_head_place other = place == DOCUMENTS_HEAD_FORMER ? DOCUMENTS_HEAD_PRESENT
-                                                                           : DOCUMENTS_HEAD_FORMER;
     const struct shard_fetch what = { .with_payload = true };
     const size_t ids_len = owner.len > 0 ? 2 * len : len;
     struct query_records found = { 0 };
@@ -286,11 +274,11 @@ static enum shoal_err fetch(const struct collection *c, struct slice owner,
         return SHOAL_ENOMEM;
     }
     for (size_t i = 0; i < len; i++) {
-        ids[i] = head_id(owner, place, keys[i]);
+        ids[i] = head_id(owner, keys[i]);
         out[i] = (struct documents_head){ .id = ids[i], .parts = 1 };
     }
     for (size_t i = len; i < ids_len; i++) {
-        ids[i] = head_id(owner, other, keys[i - len]);
+        ids[i] = former_id(owner, documents_head_id(NULL, keys[i - len]));
     }
     enum shoal_err rc = len == 0 ? SHOAL_OK : query_fetch(c, ctx, ids, ids_len, &what, &found, why);
     /* Found are those that are there, in the order asked; of a key that comes again, the first. */
@@ -314,14 +302,7 @@ enum shoal_err documents_head_fetch(const struct collection *c, const struct que
                                     const struct slice *keys, size_t len,
                                     struct documents_head *out, struct errbuf *why)
 {
-    return fetch(c, owner_of(c), DOCUMENTS_HEAD_PRESENT, ctx, keys, len, out, why);
-}
-
-enum shoal_err documents_head_fetch_at(const struct collection *c, enum documents_head_place place,
-                                       const struct query_context *ctx, const struct slice *keys,
-                                       size_t len, struct documents_head *out, struct errbuf *why)
-{
-    return fetch(c, owner_of(c), place, ctx, keys, len, out, why);
+    return fetch(c, owner_of(c), ctx, keys, len, out, why);
 }
 
 enum shoal_err documents_head_fetch_of(const struct collection *c, struct slice tenant,
@@ -330,9 +311,8 @@ enum shoal_err documents_head_fetch_of(const struct collection *c, struct slice 
 {
     const struct slice owner = tenant.len > 0 ? caller_tenant_members(tenant, ctx->arena)
                                               : owner_of(c);
-    return tenant.len > 0 && owner.len == 0
-               ? SHOAL_ENOMEM
-               : fetch(c, owner, DOCUMENTS_HEAD_PRESENT, ctx, keys, len, out, why);
+    return tenant.len > 0 && owner.len == 0 ? SHOAL_ENOMEM
+                                            : fetch(c, owner, ctx, keys, len, out, why);
 }
 
 /* A caller who sees all points finds the parts of a tenant's document under the tenant's ids. */

@@ -51,11 +51,6 @@
  * part's number. data NULL: out of memory. */
 struct slice documents_key(struct slice document, uint32_t part, struct arena *arena);
 struct point_id documents_head_id(const struct collection *c, struct slice key);
-/* Where an owner's head is written. Versions up to commit 60f6744 look for it under its former id
- * alone, so it stays there while the cluster has such a node. */
-enum documents_head_place { DOCUMENTS_HEAD_PRESENT, DOCUMENTS_HEAD_FORMER };
-struct point_id documents_head_id_at(const struct collection *c, enum documents_head_place place,
-                                     struct slice key);
 /* Of another chunk than the first; `id` as struct text_chunk has it. */
 struct point_id documents_chunk_id(const uint64_t id[2]);
 /* Returns the owner's id that versions up to commit 60f6744 made from such an id. */
@@ -115,9 +110,5 @@ SHOAL_MUST_CHECK enum shoal_err documents_head_fetch_part(const struct collectio
                                                           const struct documents_head *first,
                                                           uint32_t part, struct documents_head *out,
                                                           struct errbuf *why);
-/* Fetches heads for a writer. If a document has two heads, the one at `place` hides the other. */
-SHOAL_MUST_CHECK enum shoal_err documents_head_fetch_at(
-    const struct collection *c, enum documents_head_place place, const struct query_context *ctx,
-    const struct slice *keys, size_t len, struct documents_head *out, struct errbuf *why);
 
 #endif

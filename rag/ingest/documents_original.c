@@ -3,7 +3,6 @@
 #include "rag/ingest/documents.h"
 #include "rag/ingest/documents_cut.h"
 #include "rag/ingest/documents_write.h"
-#include "server/directory/directory_version.h"
 #include "server/gateway/gateway_config.h"
 #include "sync/store.h"
 
@@ -31,17 +30,6 @@ static bool is_wanted(const struct documents_batch *b, const struct document_in 
            (d->chunks_len > 0 || d->part > 0 || d->is_original_only);
 }
 
-/* Returns why the file cannot be kept, or NULL. */
-static const char *find_obstacle(const struct documents_batch *b, const struct document_in *d)
-{
-    if (d->file.len > STORE_ORIGINAL_BYTES_MAX) {
-        return STORE_ORIGINAL_TOO_LARGE;
-    }
-    return directory_version(gateway_parts(b->gateway)->directory) < CLUSTER_0_3
-               ? "its original is not kept: a node of the cluster has an earlier version"
-               : NULL;
-}
-
 static enum shoal_err attach_file(struct documents_writer *w, void *arg, struct errbuf *why)
 {
     struct document_in *d = arg;
@@ -66,7 +54,7 @@ enum shoal_err documents_keep_original(const struct documents_batch *b, const st
                                        struct document_in *d, struct errbuf *why)
 {
     struct documents_writer w;
-    if (!is_wanted(b, d) || find_obstacle(b, d) != NULL) {
+    if (!is_wanted(b, d) || d->file.len > STORE_ORIGINAL_BYTES_MAX) {
         return SHOAL_OK;
     }
     documents_writer_init(&w, b, c, b->op_id);
@@ -78,11 +66,10 @@ enum shoal_err documents_keep_original(const struct documents_batch *b, const st
 enum shoal_err documents_warn_of_original(const struct documents_batch *b,
                                           const struct document_in *d, struct slice *warnings)
 {
-    const char *obstacle = is_wanted(b, d) && d->kept_file.len == 0 ? find_obstacle(b, d) : NULL;
     *warnings = d->warnings;
-    return obstacle == NULL
-               ? SHOAL_OK
-               : documents_add_warning(warnings, slice_from_str(obstacle), b->ctx->arena);
+    return is_wanted(b, d) && d->file.len > STORE_ORIGINAL_BYTES_MAX
+               ? documents_add_warning(warnings, SLICE_LIT(STORE_ORIGINAL_TOO_LARGE), b->ctx->arena)
+               : SHOAL_OK;
 }
 
 /* --- reading ---------------------------------------------------------------------------------- */

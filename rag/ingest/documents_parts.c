@@ -95,7 +95,7 @@ static enum shoal_err look_at_part(const struct documents_batch *b, const struct
     }
     keys[len - 1] = d->key;
     ctx.latest = true;
-    TRY(documents_head_fetch_at(c, b->place, &ctx, keys, len, heads, why));
+    TRY(documents_head_fetch(c, &ctx, keys, len, heads, why));
     if (d->part > 0) {
         TRY(follow(d, &heads[before], ctx.arena, why));
         TRY(check_order(d, &heads[0], why));

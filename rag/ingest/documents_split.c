@@ -123,9 +123,5 @@ enum shoal_err documents_split(struct documents_batch *b, const struct served_mo
     buf_init(&s.texts, COUNTED_BYTES_MAX + TEXT_BYTES_MAX);
     const enum shoal_err rc = run_rounds(&s, first, why);
     buf_release(&s.texts);
-    if (rc == SHOAL_EUNSUPPORTED) { /* Only workers of an earlier version have it. */
-        err_clear(why);
-        return SHOAL_OK;
-    }
     return rc;
 }

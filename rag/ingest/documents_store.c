@@ -200,7 +200,7 @@ static enum shoal_err write_group(const struct documents_batch *b, const struct 
         return SHOAL_ENOMEM;
     }
     for (size_t i = 0; i < b->in.len; i++) {
-        const struct point_id head = documents_head_id_at(c, b->place, b->in.list[i].id);
+        const struct point_id head = documents_head_id(c, b->in.list[i].id);
         shard_of[i] = collection_shard_of(c, c->groups, &head);
     }
     enum shoal_err rc = measure_readers(b, c, why);

@@ -28,7 +28,6 @@ struct documents_batch {
     uint32_t space;       /* where documents have their vectors, and what it wants */
     uint32_t dim;
     uint32_t standby_space, standby_dim; /* of a standby embedder; the dimension 0: none */
-    enum documents_head_place place;
     struct documents_in in;
     /* To reuse from: the batch's own, and others. Each may be NULL. */
     const struct collection *sources[1 + DOCUMENTS_OTHERS_MAX];

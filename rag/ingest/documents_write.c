@@ -233,7 +233,7 @@ static enum shoal_err delete_points(struct documents_writer *w, const struct poi
 enum shoal_err documents_read_heads(struct documents_writer *w, const struct slice *keys,
                                     size_t len, struct documents_head *out, struct errbuf *why)
 {
-    return documents_head_fetch_at(w->collection, w->batch->place, &w->ctx, keys, len, out, why);
+    return documents_head_fetch(w->collection, &w->ctx, keys, len, out, why);
 }
 
 struct slice documents_next_readers(const struct document_in *d, const struct documents_head *head)

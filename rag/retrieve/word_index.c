@@ -2,7 +2,6 @@
 
 #include "base/hash.h"
 #include "server/collection/strict_hold.h"
-#include "server/directory/directory_version.h"
 #include "server/gateway/gateway_config.h"
 
 #include <ctype.h>
@@ -113,17 +112,10 @@ enum shoal_err word_index_add(struct gateway *g, struct slice collection,
     struct query_info info;
     TRY(gateway_collection(g, collection, &c, why));
     TRY(query_info(c, ctx, &info, why));
-    /* A node of an earlier version could not apply the definition. */
-    const bool is_upgraded = directory_version(gateway_parts(g)->directory) >= CLUSTER_0_4;
     for (size_t i = 0; i < WORD_INDEX_FIELDS; i++) {
         const struct slice present = definition_of(&info, word_index_fields[i]);
-        if (present.len > 0 && !slice_is(present, WORD_INDEX_EARLIER_DEFINITION)) {
-            continue;
-        }
-        if (present.len == 0 || is_upgraded) {
-            TRY(add_index(g, c, ctx, word_index_fields[i],
-                          is_upgraded ? WORD_INDEX_DEFINITION : WORD_INDEX_EARLIER_DEFINITION,
-                          why));
+        if (present.len == 0 || slice_is(present, WORD_INDEX_EARLIER_DEFINITION)) {
+            TRY(add_index(g, c, ctx, word_index_fields[i], WORD_INDEX_DEFINITION, why));
         }
     }
     return SHOAL_OK;

@@ -34,7 +34,7 @@ struct slice word_index_without_extension(struct slice id);
 /* Returns true about once a minute for each collection: word_index_add() is due. Never blocks. */
 bool word_index_is_due(struct gateway *g, const struct collection *c);
 /* Has the indexes made that the collection of this name lacks, in all its parts, and replaces those
- * without variants once all nodes know them. Returns when the order is durable; the shards follow.
+ * without variants. Returns when the order is durable; the shards follow.
  * An index that a user made on one of the fields stays as it is. SHOAL_EINVAL: strict mode lets the
  * collection have no more indexes; errors as query_write's. */
 SHOAL_MUST_CHECK enum shoal_err word_index_add(struct gateway *g, struct slice collection,

@@ -4,7 +4,6 @@ erased stays so. The embedder is a stand-in."""
 import fnmatch
 import os
 import random
-import threading
 import types
 import unicodedata
 
@@ -14,7 +13,6 @@ from machines import cli
 from provider import Provider
 from shoald import Shoald, rounds, until
 from test_access import token
-from test_cluster_version import gossip_as
 from test_earlier_features import FEATURES, OPERATOR, fixed_place, server_of, unpack
 
 KEY = OPERATOR["api-key"]
@@ -450,29 +448,3 @@ def test_a_list_that_differs_from_its_rule_is_no_stamp(earlier):
         c.ok("PUT", "sources/drive", earlier.rules("hr"))
         until(lambda: name not in stamped(c), [server])
         assert stamped(c) == {"plan.md", "drive/hr/own.md", "drive/hr/wider.md"}
-
-
-def test_beside_an_earlier_gateway_the_stamps_stay_and_no_file_is_stored(earlier):
-    def gossip():
-        while not is_over.wait(0.5):
-            gossip_as(server, "0.4.0")
-
-    with earlier.open("restored") as server:
-        c, is_over = Followed(server, "docs", KEY), threading.Event()
-        thread = threading.Thread(target=gossip)
-        gossip_as(server, "0.4.0")
-        thread.start()
-        try:
-            c.ok("POST", "/v1/snapshots/latest/restore")
-            until(lambda: "upgrade all processes" in c.status().get("problem", ""), [server])
-            status, reply = c.call("PUT", "sources/drive", earlier.rules("board"))
-            assert status == 503 and "upgrade all processes to 0.5.0" in str(reply)
-            assert c.status()["state"] == "waiting" and reads(c, "hr") < stamped(c)
-            assert reads(c, "hr") and not reads(c, "board")
-        finally:
-            is_over.set()
-            thread.join()
-        server.end()
-        server.start()
-        until(lambda: stamped(c) == {"plan.md"}, [server])
-        assert reads(c, "hr") and not reads(c, "board")

@@ -15,7 +15,6 @@ from followed import fill
 from provider import Provider, chunk, stream, whole
 from shoald import Shoald, until
 from test_capable import says
-from test_cluster_version import gossip_as
 
 import wire
 
@@ -536,17 +535,12 @@ def test_a_response_may_rest_on_a_point_of_no_document(ai, server):
         ai.responses.retrieve(response.id)
 
 
-def test_nothing_is_kept_where_an_earlier_gateway_would_show_it(tmp_path, provider):
+def test_nothing_is_kept_in_a_collection_of_somebody_else(tmp_path, provider):
     with Shoald(tmp_path / "data", args=arguments(provider)) as server:
         ai = client(with_models(server))
         operate(server, "PUT", "/collections/.openai", {})
         assert "reserved name" in respond(ai).warning
         operate(server, "DELETE", "/collections/.openai")
-        gossip_as(server, "0.3.0")
-        response = respond(ai)
-        assert response.output_text and "earlier version" in response.warning
-        server.end()
-        ai = client(with_models(server.start()))
         assert respond(ai).store and holders(server.data, "takes_readers")
 
 

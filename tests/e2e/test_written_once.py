@@ -5,7 +5,6 @@ import threading
 import pytest
 from shoald import Shoald, scaled, until
 from test_backlog import DOWN, Deferred, embedded, tenant
-from test_cluster_version import gossip_as
 from test_embedder_change import Embedders, text_of
 
 BATCH = 8
@@ -91,23 +90,6 @@ def test_a_provider_gets_full_batches_at_the_same_time(server, provider):
     notes.check({str(i): text_of(i) for i in range(5 * BATCH)})
     calls = [body["input"] for body in provider.sent("embeddings") if "lies near" in str(body)]
     assert not together.broken and list(map(len, calls)) == [BATCH] * 5
-
-
-def test_tickets_go_while_the_cluster_has_an_earlier_gateway(tmp_path):
-    def has_no_tickets():
-        gossip_as(server, "0.4.0")
-        notes.defer({})
-        return not any(TICKET in payload for payload in payloads(notes).values())
-
-    with Embedders() as provider, Shoald(tmp_path / "a",
-                                         args=["--provider", provider.url]) as server:
-        notes = Deferred(server, "mixed").make(range(10))
-        notes.drain()
-        gossip_as(server, "0.4.0")
-        notes.defer({str(i): text_of(i) for i in range(10, 20)})
-        until(has_no_tickets, [server])
-        notes.check({str(i): text_of(i) for i in range(20)})
-        assert set(embedded(provider).values()) == {1}
 
 
 def sections(*texts):

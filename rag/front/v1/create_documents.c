@@ -6,7 +6,6 @@
 #include "rag/parts.h"
 #include "rag/service/inference/models.h"
 #include "server/catalog/zones_json.h"
-#include "server/directory/directory_version.h"
 #include "server/front/qdrant/settings.h"
 #include "server/front/v1/typed.h"
 #include "server/gateway/gateway_config.h"
@@ -65,19 +64,11 @@ static enum shoal_err find_embedder(struct call *call, struct json_value body, s
     return SHOAL_OK;
 }
 
-/* Gateways of earlier versions add no prefixes. While one is in the cluster, a collection gets none
- * unless it asks for them, so that all its vectors are made alike. */
 static enum shoal_err keep_prefixes(struct call *call, struct served_model *model,
                                     struct collection_settings *settings)
 {
     struct embedder_prefixes *p = &model->prefixes;
     embedder_prefixes_default(model->name, p);
-    if ((p->query[0] != '\0' || p->passage[0] != '\0') &&
-        directory_version(gateway_parts(call->gateway)->directory) < CLUSTER_0_3) {
-        log_warn("a new collection does not get its embedder's prefixes during an upgrade",
-                 LOG_STR("model", model->name));
-        return SHOAL_OK;
-    }
     TRY(settings_default_embedder_text(settings, offsetof(struct embedder_settings, query_prefix),
                                        slice_from_str(p->query), call->arena));
     return settings_default_embedder_text(settings,

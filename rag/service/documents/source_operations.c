@@ -9,7 +9,6 @@
 #include "rag/service/documents/source_reads.h"
 #include "server/catalog/settings_access.h"
 #include "server/catalog/settings_member.h"
-#include "server/directory/directory_version.h"
 #include "server/directory/record_change.h"
 #include "server/documents/payload.h"
 #include "server/gateway/gateway_config.h"
@@ -74,10 +73,6 @@ static enum shoal_err open_source(struct call *call, struct named_source *s)
 
 static enum shoal_err write_record(struct call *call, struct named_source *s, struct slice value)
 {
-    if (s->record == NULL &&
-        directory_require(call_directory(call), CLUSTER_0_4, "sources", &call->why) != SHOAL_OK) {
-        return SHOAL_EUNAVAILABLE;
-    }
     const enum shoal_err rc = record_put(call_directory(call), SOURCE_KIND, slice_from_str(s->key),
                                          value, s->record == NULL ? 0 : s->record->revision,
                                          call->ctx.deadline_ns, &call->why);
@@ -209,7 +204,6 @@ static enum shoal_err change(struct call *call, struct named_source *s,
 {
     TRY(check_settings(call, s, set));
     if (set->has_rules && !settings_access_has_rules(s->collection->settings)) {
-        TRY(source_rules_check_version(call->gateway, &call->why));
         TRY(apply_rules(call, s));
     }
     return write_record(call, s, set->json);
