@@ -20,7 +20,7 @@ missing() {
         steps+=("llama extras")
         [ "${SHOAL_PARQUET:-ON}" = OFF ] || steps+=("face parquet")
     fi
-    steps+=("face encoding" "face compound" "face regex" pdfium qdrant)
+    steps+=("face mime" "face encoding" "face compound" "face regex" pdfium qdrant)
     [ "$SHOAL_CORE" = OFF ] || steps=(native "face raft" lmdb qdrant)
     for step in "${steps[@]}"; do
         # shellcheck disable=SC2086 # a script and its word

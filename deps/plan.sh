@@ -8,7 +8,7 @@
 declare -rA STEP_COSTS=([apt-install]=40 [conda]=90 [native]=80 [llama_source]=10 [llama_core]=200
     [llama_extras]=280 [raft]=30 [parquet]=95 [encoding]=14 [compound]=6 [regex]=26 [pdfium]=2
     [qdrant]=2 [shoal]=200 [shoal-quick]=250 [models]=16 [answer]=14 [vulkan]=420 [cuda]=3000
-    [llama_server]=400 [core]=115 [lmdb]=4)
+    [llama_server]=400 [core]=115 [lmdb]=4 [mime]=17)
 
 # How often a plan is told when it is written to a file or a pipe.
 PLAN_INTERVAL_S=15

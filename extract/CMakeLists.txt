@@ -22,7 +22,7 @@ shoal_optimise(shoal_extract_kinds COLD)
 shoal_hot_files(code/definitions.c code/syntax.c encoding.c)
 target_link_libraries(shoal_extract_kinds
     PRIVATE shoal_flags Shoal::encoding_face Shoal::deflate Shoal::expat Shoal::minizip Shoal::pdfium
-        Shoal::compound_face Shoal::utf8proc ${CMAKE_DL_LIBS}
+        Shoal::compound_face Shoal::mime_face Shoal::utf8proc ${CMAKE_DL_LIBS}
     PUBLIC shoal_extract_pool shoal_text_parse)
 
 shoal_program(shoal-extract

@@ -37,7 +37,7 @@ OF_SYSTEM = re.compile(
     r"(ld-linux.*|lib(c|m|mvec|dl|rt|pthread|resolv|anl|util|stdc\+\+|gcc_s))\.so"
 )
 #: The crates behind C functions, whose dependencies are linked into the programs.
-FACES = ("raft", "parquet", "encoding", "compound", "regex")
+FACES = ("raft", "parquet", "encoding", "compound", "mime", "regex")
 #: Where the crates of deps/native have the libraries that they carry.
 NATIVE = {
     "faiss": ("faiss-sys", "faiss"),
@@ -125,6 +125,7 @@ def crates_of(face: str) -> list[dict[str, str]]:
 def copy_notices(source: Path, to: Path) -> bool:
     """Whether the folder has any."""
     notices = [f for f in source.iterdir() if f.is_file() and LICENCE_NAME.match(f.name)]
+    notices += source.glob("LICENSES/*")
     for notice in notices:
         to.mkdir(parents=True, exist_ok=True)
         shutil.copyfile(notice, to / notice.name)

@@ -4,7 +4,7 @@
 #include "extract/attachment.h"
 #include "extract/encoding.h"
 #include "extract/kind.h"
-#include "extract/mail/mime_text.h"
+#include "extract/mail/mime_face.h"
 #include "extract/xml.h"
 
 #include <stdio.h>
@@ -38,6 +38,11 @@ static void put_property(struct evernote *e, const char *name, struct slice valu
     markup_labelled(e->out, slice_from_str(name), value);
 }
 
+static void put_bytes(void *arg, struct slice bytes)
+{
+    buf_append_slice(arg, bytes);
+}
+
 static void close_element(void *arg, const char *name)
 {
     struct evernote *e = arg;
@@ -52,7 +57,7 @@ static void close_element(void *arg, const char *name)
     } else if (strcmp(name, "content") == 0) {
         markup_html(e->out, text);
     } else if (strcmp(name, "data") == 0) {
-        mime__base64(text, &e->file);
+        mime_face_decode(MIME_BASE64, text, put_bytes, &e->file);
     } else if (strcmp(name, "resource") == 0) {
         markup_fail(e->out, e->file.failed);
         (void)attachment__write(e->out, buf_cstr(&e->name), NULL, buf_slice(&e->file));

@@ -4,11 +4,12 @@
  * and its attachments, each converted as a file of its own kind would be. In a mailbox each mail
  * stands under its subject. */
 #include "base/scan.h"
+#include "base/scope.h"
 #include "extract/attachment.h"
 #include "extract/encoding.h"
 #include "extract/kind.h"
 #include "extract/mail/mail_text.h"
-#include "extract/mail/mime.h"
+#include "extract/mail/mime_face.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -16,14 +17,16 @@
 
 #define PARTS_DEPTH_MAX 20
 #define TYPE_BYTES_MAX 256
+#define DATE_BYTES_MAX 128
 #define HEADERS_BYTES_MAX (256u << 10) /* that tell a mail from other files */
 
 struct mail {
     struct markup *out;
-    struct buf room;  /* a body without its transfer encoding */
-    struct buf value; /* of a header */
+    struct buf room; /* a body without its transfer encoding */
     struct buf signatures;
 };
+
+SCOPE_POINTER(struct mime_mail, mime_face_close);
 
 /* --- mail or not ------------------------------------------------------------------------------ */
 
@@ -112,6 +115,18 @@ bool kind__is_mail(struct slice bytes)
 
 /* --- headers ---------------------------------------------------------------------------------- */
 
+static bool convert_header(void *arg, struct slice bytes, struct slice charset, struct slice *out)
+{
+    buf_reset(arg);
+    return encoding_decode(bytes, charset, arg, out, NULL) == SHOAL_OK;
+}
+
+static struct mime_mail *open_mail(struct slice bytes)
+{
+    SCOPED(buf_release) struct buf room = buf_make(ENCODING_TEXT_BYTES_MAX);
+    return mime_face_open(bytes, convert_header, &room);
+}
+
 /* "Tue, 1 Jul 2003 10:52:37 +0200" as ISO 8601. False when it is no date. */
 static bool format_date(const char *date, char *out, size_t size)
 {
@@ -132,221 +147,217 @@ static bool format_date(const char *date, char *out, size_t size)
     return true;
 }
 
-static void put_headers(struct mail *mail, const struct mime *m, bool is_alone)
+static void put_headers(struct mail *mail, const struct mime_mail *m, bool is_alone)
 {
-    static const char *const shown[] = { "From", "To", "Cc", "Date" };
-    char date[64];
-    struct buf lines;
-    buf_init(&lines, 4 * MIME_HEADER_BYTES_MAX);
+    const struct {
+        const char *name;
+        struct slice value;
+    } shown[] = { { "From", m->from }, { "To", m->to }, { "Cc", m->cc }, { "Date", m->date } };
+    SCOPED(buf_release) struct buf lines = buf_make(ENCODING_TEXT_BYTES_MAX);
     if (is_alone) {
-        if (mime_header(m, "From", &mail->value)) {
-            markup_meta(mail->out, "author", buf_slice(&mail->value));
-        }
-        if (mime_header(m, "Date", &mail->value) && buf_cstr(&mail->value) != NULL &&
-            format_date(mail->value.data, date, sizeof(date))) {
+        char written[DATE_BYTES_MAX];
+        char date[DATE_BYTES_MAX];
+        snprintf(written, sizeof(written), "%.*s", (int)m->date.len, m->date.data);
+        markup_meta(mail->out, "author", m->from);
+        if (format_date(written, date, sizeof(date))) {
             markup_meta(mail->out, "date", slice_from_str(date));
         }
-        if (mime_header(m, "Subject", &mail->value)) {
-            markup_subject(mail->out, buf_slice(&mail->value));
+        if (m->subject.len > 0) {
+            markup_subject(mail->out, m->subject);
         }
     }
     for (size_t i = 0; i < sizeof(shown) / sizeof(shown[0]); i++) {
-        if (mime_header(m, shown[i], &mail->value) && mail->value.len > 0) {
-            buf_printf(&lines, "%s%s: ", lines.len == 0 ? "" : "\n", shown[i]);
-            buf_append_slice(&lines, buf_slice(&mail->value));
+        if (shown[i].value.len > 0) {
+            buf_printf(&lines, "%s%s: ", lines.len == 0 ? "" : "\n", shown[i].name);
+            buf_append_slice(&lines, shown[i].value);
         }
     }
+    markup_fail(mail->out, lines.failed);
     markup_paragraph(mail->out, buf_slice(&lines));
-    buf_release(&lines);
 }
 
 /* --- the text of a mail ----------------------------------------------------------------------- */
 
-static enum mail_wrapping wrapping_of(struct mail *mail, const struct mime *m)
+static void put_bytes(void *arg, struct slice bytes)
 {
-    (void)mime_parameter(m, "Content-Type", "format", &mail->value);
-    if (!line_begins(buf_slice(&mail->value), "flowed")) {
-        return MAIL_FIXED;
-    }
-    (void)mime_parameter(m, "Content-Type", "delsp", &mail->value);
-    return line_begins(buf_slice(&mail->value), "yes") ? MAIL_FLOWED_DELSP : MAIL_FLOWED;
+    buf_append_slice(arg, bytes);
 }
 
-static void put_text(struct mail *mail, const struct mime *m, const char *type)
+/* The body without its transfer encoding. It lies in the mail, or in its room until the next. */
+static struct slice body_of(struct mail *mail, const struct mime_part *part)
 {
-    struct buf room;
+    if (part->transfer == MIME_AS_IT_IS) {
+        return part->body;
+    }
+    buf_reset(&mail->room);
+    mime_face_decode(part->transfer, part->body, put_bytes, &mail->room);
+    markup_fail(mail->out, mail->room.failed);
+    return buf_slice(&mail->room);
+}
+
+static enum mail_wrapping wrapping_of(const struct mime_part *part)
+{
+    if (!part->is_flowed) {
+        return MAIL_FIXED;
+    }
+    return part->deletes_blanks ? MAIL_FLOWED_DELSP : MAIL_FLOWED;
+}
+
+static void put_text(struct mail *mail, const struct mime_part *part)
+{
+    SCOPED(buf_release) struct buf room = buf_make(ENCODING_TEXT_BYTES_MAX);
     struct slice text;
-    buf_init(&room, ENCODING_TEXT_BYTES_MAX);
-    (void)mime_parameter(m, "Content-Type", "charset", &mail->value);
-    struct slice body = mime_body(m, &mail->room);
-    if (encoding_decode(body, buf_slice(&mail->value), &room, &text, NULL) != SHOAL_OK) {
+    if (encoding_decode(body_of(mail, part), part->charset, &room, &text, NULL) != SHOAL_OK) {
         markup_warn(mail->out, "a text of the mail is in no known encoding, and is not read");
-    } else if (strcmp(type, "text/html") == 0) {
+    } else if (slice_is(part->type, "text/html")) {
         markup_html(mail->out, text);
     } else {
-        mail_text__write(mail->out, text, wrapping_of(mail, m), &mail->signatures);
+        mail_text__write(mail->out, text, wrapping_of(part), &mail->signatures);
     }
-    buf_release(&room);
 }
 
 /* --- attachments ------------------------------------------------------------------------------ */
 
-static bool file_name(struct mail *mail, const struct mime *m)
+static bool is_attachment(const struct mime_part *part)
 {
-    return mime_parameter(m, "Content-Disposition", "filename", &mail->value) ||
-           mime_parameter(m, "Content-Type", "name", &mail->value);
-}
-
-static bool is_attachment(struct mail *mail, const struct mime *m, const char *type)
-{
-    bool is_shown = strcmp(type, "text/plain") == 0 || strcmp(type, "text/html") == 0;
-    return !is_shown || file_name(mail, m) ||
-           (mime_header(m, "Content-Disposition", &mail->value) &&
-            line_begins(buf_slice(&mail->value), "attachment"));
+    bool is_shown = slice_is(part->type, "text/plain") || slice_is(part->type, "text/html");
+    return !is_shown || part->name.len > 0 || part->is_attached;
 }
 
 /* Pictures within a text, signatures of programs, and what belongs to the form of the mail. */
-static bool is_noise(struct mail *mail, const struct mime *m, const char *type)
+static bool is_noise(const struct mime_part *part)
 {
-    bool is_inside = strncmp(type, "image/", 6) == 0 &&
-                     !(mime_header(m, "Content-Disposition", &mail->value) &&
-                       line_begins(buf_slice(&mail->value), "attachment")) &&
-                     (mime_header(m, "Content-ID", &mail->value) || !file_name(mail, m));
-    return is_inside || strstr(type, "-signature") != NULL ||
-           strcmp(type, "text/x-amp-html") == 0 || strcmp(type, "message/delivery-status") == 0 ||
-           strcmp(type, "text/css") == 0;
+    const struct slice type = part->type;
+    bool is_inside = slice_begins(type, "image/") && !part->is_attached &&
+                     (part->has_id || part->name.len == 0);
+    return is_inside || slice_contains(type, "-signature") || slice_is(type, "text/x-amp-html") ||
+           slice_is(type, "message/delivery-status") || slice_is(type, "text/css");
 }
 
 /* What has no text is named behind the text of the mail. A picture may be a scan. */
-static bool is_media(const char *type)
+static bool is_media(const struct mime_part *part)
 {
-    return strncmp(type, "audio/", 6) == 0 || strncmp(type, "video/", 6) == 0;
+    return slice_begins(part->type, "audio/") || slice_begins(part->type, "video/");
 }
 
-static void name_media(struct mail *mail, const struct mime *m, const char *type)
+static void name_media(struct mail *mail, const struct mime_part *part)
 {
-    struct buf line;
-    if (!file_name(mail, m)) {
-        buf_append_str(&mail->value, "a recording");
-    }
-    buf_init(&line, 2 * MIME_HEADER_BYTES_MAX);
+    const struct slice name = part->name.len > 0 ? part->name : SLICE_LIT("a recording");
+    SCOPED(buf_release) struct buf line = buf_make(ENCODING_TEXT_BYTES_MAX);
     buf_append_str(&line, "Attached: ");
-    buf_append_slice(&line, buf_slice(&mail->value));
+    buf_append_slice(&line, name);
     markup_paragraph(mail->out, buf_slice(&line));
-    markup_warn(mail->out, "%.*s is not read: it is of the type %s", (int)mail->value.len,
-                mail->value.data, type);
-    buf_release(&line);
+    markup_warn(mail->out, "%.*s is not read: it is of the type %.*s", (int)name.len, name.data,
+                (int)part->type.len, part->type.data);
 }
 
 /* Under its name, which is all there is of one that cannot be read. */
-static void put_attachment(struct mail *mail, const struct mime *m, const char *type)
+static void put_attachment(struct mail *mail, const struct mime_part *part)
 {
-    struct buf room;
-    struct buf name;
-    char full_type[2 * TYPE_BYTES_MAX];
-    if (is_noise(mail, m, type)) {
-        if (strncmp(type, "image/", 6) == 0) {
-            attachment__warn_picture(mail->out, mime_body(m, &mail->room).len);
+    char type[2 * TYPE_BYTES_MAX];
+    if (is_noise(part)) {
+        if (slice_begins(part->type, "image/")) {
+            attachment__warn_picture(mail->out, body_of(mail, part).len);
         }
         return;
     }
-    buf_init(&room, ENCODING_TEXT_BYTES_MAX);
-    buf_init(&name, MIME_HEADER_BYTES_MAX);
-    struct slice body = mime_body(m, &room);
-    snprintf(full_type, sizeof(full_type), "%s", type);
-    if (mime_parameter(m, "Content-Type", "charset", &mail->value)) {
-        snprintf(full_type, sizeof(full_type), "%s; charset=%.*s", type,
-                 mail->value.len < 100 ? (int)mail->value.len : 0, mail->value.data);
+    SCOPED(buf_release) struct buf name = buf_make(ENCODING_TEXT_BYTES_MAX);
+    const struct slice body = body_of(mail, part);
+    snprintf(type, sizeof(type), "%.*s%s%.*s", (int)part->type.len, part->type.data,
+             part->charset.len > 0 ? "; charset=" : "", (int)part->charset.len, part->charset.data);
+    buf_append_slice(&name, part->name);
+    if (name.len == 0 && slice_is(part->type, "message/rfc822")) {
+        SCOPED(mime_face_close) struct mime_mail *inner = open_mail(body);
+        buf_append_slice(&name, inner == NULL ? SLICE_LIT("") : inner->subject);
     }
-    if (file_name(mail, m)) {
-        buf_append_slice(&name, buf_slice(&mail->value));
-    } else if (strcmp(type, "message/rfc822") == 0) {
-        struct mime inner = mime_open(body);
-        (void)mime_header(&inner, "Subject", &name);
-    }
-    (void)attachment__write(mail->out, buf_cstr(&name), full_type, body); /* it warns itself */
-    buf_release(&name);
-    buf_release(&room);
+    (void)attachment__write(mail->out, buf_cstr(&name), type, body); /* it warns itself */
 }
 
 /* --- parts ------------------------------------------------------------------------------------ */
 
 /* HTML with pictures is the first part of a multipart/related. */
-static bool has_table(struct mail *mail, struct mime part)
+static bool has_table(struct mail *mail, const struct mime_part *part)
 {
-    struct slice rest = part.body;
-    if (mime_parameter(&part, "Content-Type", "boundary", &mail->value) &&
-        !mime_next(&rest, buf_slice(&mail->value), &part)) {
-        return false;
-    }
-    return mail_text__has_table(mime_body(&part, &mail->room));
+    return mail_text__has_table(body_of(mail, part->parts_len > 0 ? &part->parts[0] : part));
 }
 
-/* Of a text in two forms the plain one, unless it says next to nothing or has lost a table. */
-static struct mime choose_text(struct mail *mail, struct slice parts, struct slice boundary)
+/* Of a text in two forms the plain one, unless it says next to nothing or has lost a table. NULL:
+ * it has neither. */
+static const struct mime_part *choose_text(struct mail *mail, const struct mime_part *forms)
 {
-    char type[TYPE_BYTES_MAX];
-    struct mime part;
-    struct mime plain = mime_open(slice_make("", 0));
-    struct mime other = plain;
-    while (mime_next(&parts, boundary, &part)) {
-        mime_type(&part, type, sizeof(type));
-        if (strcmp(type, "text/plain") == 0) {
+    const struct mime_part *plain = NULL;
+    const struct mime_part *other = NULL;
+    for (size_t i = 0; i < forms->parts_len; i++) {
+        const struct mime_part *part = &forms->parts[i];
+        if (slice_is(part->type, "text/plain")) {
             plain = part;
-        } else if (strcmp(type, "text/html") == 0 || strncmp(type, "multipart/", 10) == 0) {
+        } else if (slice_is(part->type, "text/html") || slice_begins(part->type, "multipart/")) {
             other = part;
         }
     }
-    bool is_enough = !line_is_blank(plain.body) && plain.body.len > other.body.len / 50;
-    return other.body.len == 0 || (is_enough && !has_table(mail, other)) ? plain : other;
+    if (plain == NULL || other == NULL || other->body.len == 0) {
+        return plain == NULL ? other : plain;
+    }
+    bool is_enough = !line_is_blank(plain->body) && plain->body.len > other->body.len / 50;
+    return is_enough && !has_table(mail, other) ? plain : other;
+}
+
+static void put_leaf(struct mail *mail, const struct mime_part *part, bool wants_texts)
+{
+    if (!is_attachment(part)) {
+        if (wants_texts) {
+            put_text(mail, part);
+        }
+    } else if (is_media(part)) {
+        if (wants_texts) {
+            name_media(mail, part);
+        }
+    } else if (!wants_texts) {
+        put_attachment(mail, part);
+    }
 }
 
 /* Puts either the texts or the attachments: texts come first, as all behind an attachment would
  * stand under its name. */
-static void put_part(struct mail *mail, const struct mime *m, bool wants_texts, unsigned depth)
+static void put_part(struct mail *mail, const struct mime_part *part, bool wants_texts,
+                     unsigned depth)
 {
-    char type[TYPE_BYTES_MAX];
-    struct mime part;
-    struct slice rest = m->body;
-    mime_type(m, type, sizeof(type));
-    if (strncmp(type, "multipart/", 10) != 0) {
-        bool is_text = !is_attachment(mail, m, type);
-        if (is_text && wants_texts) {
-            put_text(mail, m, type);
-        } else if (is_media(type) && wants_texts) {
-            name_media(mail, m, type);
-        } else if (!is_text && !is_media(type) && !wants_texts) {
-            put_attachment(mail, m, type);
-        }
-        return;
-    }
-    struct buf boundary;
-    buf_init(&boundary, MIME_HEADER_BYTES_MAX);
-    bool is_readable = depth < PARTS_DEPTH_MAX && strcmp(type, "multipart/encrypted") != 0 &&
-                       mime_parameter(m, "Content-Type", "boundary", &boundary);
-    if (!is_readable) {
+    const bool is_encrypted = slice_is(part->type, "multipart/encrypted");
+    if (!slice_begins(part->type, "multipart/")) {
+        put_leaf(mail, part, wants_texts);
+    } else if (is_encrypted || depth >= PARTS_DEPTH_MAX) {
         markup_warn(mail->out, "a part of the mail is not read: it is %s",
-                    strcmp(type, "multipart/encrypted") == 0 ? "encrypted" : "damaged");
-    }
-    if (is_readable && wants_texts && strcmp(type, "multipart/alternative") == 0) {
-        part = choose_text(mail, rest, buf_slice(&boundary));
-        put_part(mail, &part, true, depth + 1);
+                    is_encrypted ? "encrypted" : "damaged");
+    } else if (part->parts_len == 0) {
+        if (wants_texts && !line_is_blank(part->body)) {
+            markup_warn(mail->out, "the parts of the mail cannot be told apart, and are read as "
+                                   "one text: an attachment among them is not read");
+            put_text(mail, part);
+        }
+    } else if (wants_texts && slice_is(part->type, "multipart/alternative")) {
+        const struct mime_part *text = choose_text(mail, part);
+        if (text != NULL) {
+            put_part(mail, text, true, depth + 1);
+        }
     } else {
-        while (is_readable && markup_is_wanted(mail->out) &&
-               mime_next(&rest, buf_slice(&boundary), &part)) {
-            part.is_in_digest = strcmp(type, "multipart/digest") == 0;
-            put_part(mail, &part, wants_texts, depth + 1);
+        for (size_t i = 0; i < part->parts_len && markup_is_wanted(mail->out); i++) {
+            put_part(mail, &part->parts[i], wants_texts, depth + 1);
         }
     }
-    buf_release(&boundary);
 }
 
-static void put_mail(struct mail *mail, struct slice bytes, bool is_alone)
+/* NULL is a mail with nothing in it. */
+static void put_mail(struct mail *mail, const struct mime_mail *m, bool is_alone)
 {
-    struct mime m = mime_open(bytes);
-    put_headers(mail, &m, is_alone);
-    put_part(mail, &m, true, 0);
-    put_part(mail, &m, false, 0);
+    if (m == NULL) {
+        return;
+    }
+    if (m->is_over_limit) {
+        markup_warn(mail->out, "some of the mail is not read: it has too many parts or headers");
+    }
+    put_headers(mail, m, is_alone);
+    put_part(mail, &m->root, true, 0);
+    put_part(mail, &m->root, false, 0);
 }
 
 /* --- mailboxes -------------------------------------------------------------------------------- */
@@ -381,14 +392,14 @@ static struct slice next_mail(struct slice *rest)
 static void put_mailbox(struct mail *mail, struct slice bytes)
 {
     struct buf subject;
-    buf_init(&subject, MIME_HEADER_BYTES_MAX);
+    buf_init(&subject, ENCODING_TEXT_BYTES_MAX);
     while (bytes.len > 0 && markup_is_wanted(mail->out)) {
-        struct slice one = next_mail(&bytes);
-        struct mime m = mime_open(one);
-        (void)mime_header(&m, "Subject", &subject);
+        SCOPED(mime_face_close) struct mime_mail *m = open_mail(next_mail(&bytes));
+        buf_reset(&subject);
+        buf_append_slice(&subject, m == NULL ? SLICE_LIT("") : m->subject);
         bool has_subject = !line_is_blank(buf_slice(&subject));
         if (markup_inner_begin(mail->out, has_subject ? buf_cstr(&subject) : "(no subject)")) {
-            put_mail(mail, one, false);
+            put_mail(mail, m, false);
             markup_inner_end(mail->out);
         } else {
             markup_warn(mail->out, "mails within more than %d other files are not read",
@@ -410,13 +421,12 @@ enum shoal_err kind__mail(struct slice bytes, struct markup *out, struct errbuf 
     bool is_mailbox = is_envelope(lines_peek(&(struct text_lines){ .rest = bytes }));
     struct slice first = is_mailbox ? next_mail(&rest) : bytes;
     buf_init(&mail.room, ENCODING_TEXT_BYTES_MAX);
-    buf_init(&mail.value, MIME_HEADER_BYTES_MAX);
     if (!is_mailbox || rest.len == 0) {
-        put_mail(&mail, first, true);
+        SCOPED(mime_face_close) struct mime_mail *m = open_mail(first);
+        put_mail(&mail, m, true);
     } else {
         put_mailbox(&mail, bytes);
     }
-    buf_release(&mail.value);
     buf_release(&mail.room);
     buf_release(&mail.signatures);
     buf_release(&decoded);

@@ -183,6 +183,89 @@ static void test_a_mailbox_in_utf16_has_a_signature_once(void **state)
     buf_release(&c.text);
 }
 
+static void test_headers_and_names_in_any_encoding(void **state)
+{
+    (void)state;
+    static const struct {
+        const char *headers;
+        const char *expected;
+    } rows[] = {
+        { "Subject: Gr\xF6\xDF"
+          "e und Geb\xFChr",
+          "<title>Größe und Gebühr</title>" },
+        { "Subject: =?us-ascii?Q?Gr=F6=DFe?=", "<title>Größe</title>" },
+        { "Subject: =?iso-2022-jp?B?GyRCRnxLXBsoQg==?=", "<title>日本</title>" },
+        { "Subject: S\nTo: c@example.org", "To: ben@example.org, c@example.org" },
+        { "Subject: S\nDate: 1 Jul 2003 10:52", "2003-07-01T10:52:00+00:00" },
+        { "Content-Type: text/plain; name=\"Geb\xFChr.txt\"", "<h1>Gebühr.txt</h1>" },
+        { "Content-Type: text/plain; name=\"=?gb2312?B?1tDOxA==?=.txt\"", "<h1>中文.txt</h1>" },
+        { "Content-Type: text/plain; name*1=b.txt; name*0=a", "<h1>ab.txt</h1>" },
+        { "Content-Type: text/plain; name=c.txt; name*0=a; name*1=b.txt", "<h1>ab.txt</h1>" },
+    };
+    for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
+        char mail[1024];
+        struct converted c;
+        snprintf(mail, sizeof(mail), FROM "%s\n\nHi.\n", rows[i].headers);
+        assert_int_equal(convert(&c, "a.eml", NULL, slice_from_str(mail)), SHOAL_OK);
+        assert_int_equal(count_words(&c, rows[i].expected), 1);
+        buf_release(&c.text);
+    }
+}
+
+/* The mail has the word "first", and "last" so often. It is released. */
+static void check_damaged(struct buf *mail, size_t lasts, const char *warning)
+{
+    struct converted c;
+    assert_int_equal(convert(&c, "a.eml", NULL, buf_slice(mail)), SHOAL_OK);
+    assert_int_equal(count_words(&c, "first"), 1);
+    assert_int_equal(count_words(&c, "last"), lasts);
+    assert_true(warning == NULL ? c.warnings[0] == '\0' : strstr(c.warnings, warning) != NULL);
+    buf_release(&c.text);
+    buf_release(mail);
+}
+
+static struct buf begin_multipart(const char *body)
+{
+    struct buf mail = buf_make(4u << 20);
+    buf_printf(&mail, FROM "Subject: S\nContent-Type: multipart/mixed; boundary=c\n\n%s", body);
+    return mail;
+}
+
+static void test_damaged_parts_keep_their_text(void **state)
+{
+    (void)state;
+    struct buf mail = begin_multipart("first\n--other\n\nlast\n");
+    check_damaged(&mail, 1, "cannot be told apart");
+    mail = begin_multipart("--c\nfirst, without an empty line\n--c\n\nlast, without an end");
+    check_damaged(&mail, 1, NULL);
+}
+
+static void test_what_lies_behind_a_limit_gets_a_warning(void **state)
+{
+    (void)state;
+    for (int depth = 20; depth <= 21; depth++) {
+        struct buf mail = begin_multipart("--c\n\nfirst\n--c\n");
+        for (int i = 1; i < depth; i++) {
+            buf_printf(&mail, "Content-Type: multipart/mixed; boundary=%d.\n\n--%d.\n", i, i);
+        }
+        buf_append_str(&mail, "\nlast\n");
+        check_damaged(&mail, depth == 20, depth == 20 ? NULL : "is not read");
+    }
+    struct buf mail = begin_multipart("--c\n\nfirst\n");
+    for (int i = 0; i < 100000; i++) {
+        buf_append_str(&mail, "--c\nContent-Type: text/css\n\n\n");
+    }
+    buf_append_str(&mail, "--c\n\nlast\n--c--\n");
+    check_damaged(&mail, 0, "too many parts");
+    mail = buf_make(4u << 20);
+    buf_append_str(&mail, FROM "Date: x\n");
+    while (mail.len <= 1u << 20) {
+        buf_printf(&mail, "Received: %0900d\n", 0);
+    }
+    buf_append_str(&mail, "Subject: last\n\nfirst\n");
+    check_damaged(&mail, 0, "too many parts or headers");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -195,6 +278,9 @@ int main(void)
         cmocka_unit_test(test_what_is_no_mail),
         cmocka_unit_test(test_what_is_not_read_gets_a_warning),
         cmocka_unit_test(test_a_mailbox_in_utf16_has_a_signature_once),
+        cmocka_unit_test(test_headers_and_names_in_any_encoding),
+        cmocka_unit_test(test_damaged_parts_keep_their_text),
+        cmocka_unit_test(test_what_lies_behind_a_limit_gets_a_warning),
     };
     return cmocka_run_group_tests_name("kind_mail", tests, NULL, NULL);
 }
