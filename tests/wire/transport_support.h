@@ -9,6 +9,7 @@
 #include "wire/frame.h"
 #include "wire/transport.h"
 
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -243,6 +244,7 @@ static inline struct transport *transport_for(const struct fixture *f, enum sche
 static inline int setup(void **state)
 {
     static struct fixture f;
+    (void)signal(SIGPIPE, SIG_IGN); /* A listener with TLS needs that (wire/port_sharing.h). */
     memset(&f, 0, sizeof(f));
     f.live_before = mem_live();
     if (test_dir_make(f.dir) != 0 ||
