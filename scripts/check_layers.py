@@ -40,7 +40,7 @@ ALLOWED = {
 DIRECTORIES = {
     "client/cli": ("core", "admin", "transfer", "display", "folders", "models", "documents",
                    "answers", ""),
-    "shard": ("store", "log", "field", "segment", "state", "filter", "upkeep", ""),
+    "shard": ("store", "log", "field", "segment", "state", "migrate", "filter", "upkeep", ""),
     "server": ("catalog", "catalog/control", "directory", "collection", "node", "gateway",
                "cluster", "auth", "limits", "documents", "snapshot", "backup", "", "service",
                "background",
@@ -96,7 +96,8 @@ PRIVATE_NAME = re.compile(r"\b([a-z][a-z0-9]*(?:_[a-z0-9]+)*__[a-z0-9_]+)\s*\(")
 
 
 def directory_in_room(room: str, name: str) -> str:
-    return "/".join(name.removeprefix(room).split("/")[1:-1])
+    """The migrate/ of a directory is a part of that directory."""
+    return "/".join(name.removeprefix(room).split("/")[1:-1]).removesuffix("/migrate")
 
 
 def check_within_room(room: str, path: Path, header: str) -> str | None:

@@ -13,6 +13,7 @@
 
 #include "base/log.h"
 #include "base/mem.h"
+#include "shard/migrate/old_postings.h"
 
 #include <assert.h>
 #include <inttypes.h>
@@ -236,7 +237,10 @@ static enum shoal_err load_words(struct shard_loading *l, const struct fields *f
     bool has_old_postings = false;
     s->words.files.dir = s->segments_dir;
     s->words.files.disk = s->config.disk;
-    const enum shoal_err rc = word_index_load(&x, &s->words.files, &has_old_postings, why);
+    enum shoal_err rc = word_index_load(&x, &s->words.files, why);
+    if (rc == SHOAL_OK) {
+        rc = old_postings_find(x.state, x.txn, x.fields, &has_old_postings, why);
+    }
     atomic_store(&s->words.has_old_postings, has_old_postings);
     return rc == SHOAL_OK && shard__has_all_rows(s)
                ? word_index_catch_up(&x, 0, WORD_SEAL_BYTES, 0, why)

@@ -190,17 +190,6 @@ enum shoal_err shard_snapshot_begin(struct shard *s, const char *scratch,
     return SHOAL_OK;
 }
 
-bool shard_snapshot_is_large(struct shard *s)
-{
-    struct generation *g = shard__enter(s);
-    bool is_large = false;
-    for (size_t i = 0; i < g->segments_len; i++) {
-        is_large = is_large || segment_info(g->segments[i].segment)->is_large;
-    }
-    shard__leave(s, g);
-    return is_large;
-}
-
 void shard_snapshot_end(struct shard_snapshot *p)
 {
     if (p == NULL) {

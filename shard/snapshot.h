@@ -55,8 +55,6 @@ SHOAL_MUST_CHECK enum shoal_err shard_snapshot_begin(struct shard *s, const char
                                                      const atomic_bool *cancel,
                                                      struct shard_snapshot **out,
                                                      struct errbuf *why);
-/* Whether a snapshot would have a segment that releases before 0.5.0 cannot read. */
-bool shard_snapshot_is_large(struct shard *s);
 void shard_snapshot_end(struct shard_snapshot *p); /* NULL is fine */
 void shard_snapshot_info(const struct shard_snapshot *p, struct snapshot_info *out);
 /* Reads `len` bytes of a member from `offset` on. SHOAL_EINVAL (beyond its end), SHOAL_EIO. */

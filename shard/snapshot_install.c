@@ -58,7 +58,6 @@ static enum shoal_err install_state(struct installing *in, struct errbuf *why)
 
 static enum shoal_err install_segments(struct installing *in, const char *dir, struct errbuf *why)
 {
-    const bool allows_large = build_budget_large_room(in->config->budget) > 0;
     for (in->member = 1; in->member < in->source->members_len; in->member++) {
         const struct snapshot_member *m = &in->source->members[in->member];
         const struct segment_copy copy = { .dir = dir,
@@ -66,7 +65,6 @@ static enum shoal_err install_segments(struct installing *in, const char *dir, s
                                            .read = read_member,
                                            .arg = in,
                                            .bytes = m->bytes,
-                                           .refuses_large = !allows_large,
                                            .cancel = in->cancel };
         struct segment_manifest made;
         enum shoal_err rc = segment_copy(&copy, &made, why);

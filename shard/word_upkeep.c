@@ -3,6 +3,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/order.h"
+#include "shard/migrate/old_postings.h"
 #include "shard/shard_private.h"
 #include "shard/shard_room.h"
 #include "shard/state/word_index.h"
@@ -12,8 +13,6 @@
 
 #define RETRY_FIRST_NS UINT64_C(1000000000)
 #define RETRY_MAX_NS UINT64_C(64000000000)
-/* Old postings that one transaction removes. */
-#define TRIM_ENTRIES 16384U
 
 /* --- files that are not listed ---------------------------------------------------------------- */
 
@@ -75,7 +74,6 @@ struct word_step {
     struct word_plan plan;
     struct word_segment *segment;
     struct generation *next;
-    uint32_t left; /* of TRIM_ENTRIES */
 };
 
 static enum shoal_err put_segment(void *arg, struct store_txn *txn, struct errbuf *why)
@@ -122,23 +120,11 @@ static enum shoal_err publish(struct word_step *t, struct errbuf *why)
     return rc;
 }
 
-static enum shoal_err trim_piece(void *arg, struct store_txn *txn, struct errbuf *why)
-{
-    struct word_step *t = arg;
-    t->left = TRIM_ENTRIES;
-    TRY(state_fields_load(t->s->state, txn, &t->arena, &t->fields, why));
-    TRY(postings_trim_words(t->s->state, txn, &t->fields, &t->left, why));
-    /* An index may have been replaced since, which leaves its old postings to no field. */
-    return postings_trim(t->s->state, txn, &t->fields, &t->left, why);
-}
-
-/* Each piece gives its room back at once, so that a kill leaves no more than a piece unreturned. */
 static enum shoal_err trim(struct word_step *t, struct errbuf *why)
 {
-    struct shard *s = t->s;
-    TRY(store_write_freeing(state_store(s->state), trim_piece, t, why));
-    const enum shoal_err rc = store_release_free(state_store(s->state), &t->wait, why);
-    atomic_store(&s->words.has_old_postings, rc != SHOAL_OK || t->left == 0);
+    bool are_left = true;
+    const enum shoal_err rc = old_postings_remove(t->s->state, &t->wait, &are_left, why);
+    atomic_store(&t->s->words.has_old_postings, are_left);
     return rc;
 }
 

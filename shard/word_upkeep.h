@@ -3,8 +3,7 @@
  * A step carries out one plan (segment/word_plan.h) and publishes its segment as any change is made
  * (shard_private.h). It then removes the files that the generation no longer lists. state.mdb is
  * not synced before that: if a power loss brings an older list back, the rows of its missing files
- * are indexed again. When no plan is left, steps remove the postings in which versions up to 0.3.0
- * kept words.
+ * are indexed again. When no plan is left, steps remove old postings (migrate/old_postings.h).
  *
  * Steps are jobs of the builders' pool. Searches read the payloads of pending rows, and could
  * starve a thread of low priority, so those rows are indexed at ordinary priority. A step that

@@ -14,17 +14,6 @@
 
 /* --- size ------------------------------------------------------------------------------------- */
 
-static bool has_glob(const struct filter_condition *c)
-{
-    const struct filter_field *f = c->kind == &filter_condition_field ? c->of : NULL;
-    for (size_t i = 0; f != NULL && i < f->len; i++) {
-        if (f->tests[i].kind == &filter_test_glob) {
-            return true;
-        }
-    }
-    return false;
-}
-
 static void measure_clause(const struct filter_clause *clause, struct filter_size *out)
 {
     const struct filter_conditions *const lists[LISTS_LEN] = LISTS_OF(clause);
@@ -38,9 +27,6 @@ static void measure_clause(const struct filter_clause *clause, struct filter_siz
             const size_t len = c->kind->values_len != NULL ? c->kind->values_len(c) : 0;
             out->values_max = len > out->values_max ? len : out->values_max;
             out->conditions++;
-            out->has_glob = out->has_glob || has_glob(c);
-            out->has_path_rules = out->has_path_rules || c->kind == &filter_condition_path_rules;
-            out->has_empty_in_array = out->has_empty_in_array || filter__asks_empty_in_array(c);
         }
     }
 }

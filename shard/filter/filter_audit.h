@@ -12,8 +12,6 @@
 struct filter_size {
     size_t conditions; /* those that hold others are not counted, but what they hold */
     size_t values_max; /* the longest list of values or ids */
-    bool has_glob, has_path_rules;
-    bool has_empty_in_array; /* Its meaning depends on an index with "nested". */
 };
 void filter_measure(const struct filter *f, struct filter_size *out);
 

@@ -106,8 +106,6 @@ bool segment_space_is_plain(const struct segment_space *space);
 const struct segment_space *segment_manifest_space(const struct segment_manifest *m,
                                                    uint32_t number);
 
-#define SEGMENT_LARGE_REFUSAL \
-    "the shard has a segment of format 6: upgrade all processes to 0.5.0 or later first"
 /* The most rows of any segment. */
 #define SEGMENT_ROWS_MAX (SEGMENT_PART_BYTES_MAX / SEGMENT_ID_LEN)
 /* The number of rows above which a new segment is large, if its largest vectors have this dimension

@@ -106,9 +106,6 @@ static enum shoal_err read_manifest(struct copying *k, struct errbuf *why)
     }
     TRY(c->read(c->arg, sizeof(head), manifest, len, why));
     TRY(segment_manifest_decode(slice_make(manifest, len), &k->m, why));
-    if (k->m.is_large && c->refuses_large) {
-        return err_set(why, SHOAL_EUNSUPPORTED, "%s", SEGMENT_LARGE_REFUSAL);
-    }
     k->offset = sizeof(head) + len;
     return k->offset + parts_bytes(&k->m) == c->bytes
                ? SHOAL_OK

@@ -38,14 +38,13 @@ struct segment_copy {
     segment_read_fn *read;
     void *arg;
     uint64_t bytes;            /* of the stream */
-    bool refuses_large;        /* the cluster version allows no large segment */
     const atomic_bool *cancel; /* may be NULL */
 };
 
 /* Checks the stream against its own checksums and writes it as a file of the directory: aside,
  * synced, renamed. Takes as much memory as its largest part, unless the segment is large. What it
  * means is still to be judged by segment_verify. On failure nothing of it is left. SHOAL_ECORRUPT,
- * SHOAL_EUNSUPPORTED (another version, or refuses_large), SHOAL_EFULL, SHOAL_EIO, SHOAL_ENOMEM,
+ * SHOAL_EUNSUPPORTED (another version), SHOAL_EFULL, SHOAL_EIO, SHOAL_ENOMEM,
  * SHOAL_ECANCELED, and what `read` fails with. */
 SHOAL_MUST_CHECK enum shoal_err segment_copy(const struct segment_copy *c,
                                              struct segment_manifest *out, struct errbuf *why);

@@ -131,7 +131,7 @@ static enum shoal_err flush_texts(struct field_index *x, struct errbuf *why)
     if (!has_memory) {
         return err_set(why, SHOAL_ENOMEM, "out of memory for a word index");
     }
-    return len > 0 ? state__raise_format(x->state, x->txn, why) : SHOAL_OK;
+    return SHOAL_OK;
 }
 
 enum shoal_err field_index_flush(struct field_index *x, struct errbuf *why)

@@ -166,9 +166,5 @@ enum shoal_err postings_put_file(const struct state *s, struct store_txn *txn, u
  * number from *left. If *left is not 0 afterwards, none remain. */
 enum shoal_err postings_trim(const struct state *s, struct store_txn *txn,
                              const struct fields *fields, uint32_t *left, struct errbuf *why);
-/* Does the same with the codes and then the values of the text indexes in `fields`, in which
- * versions up to 0.3.0 kept words. */
-enum shoal_err postings_trim_words(const struct state *s, struct store_txn *txn,
-                                   const struct fields *fields, uint32_t *left, struct errbuf *why);
 
 #endif

@@ -190,7 +190,7 @@ enum shoal_err postings_put_file(const struct state *s, struct store_txn *txn, u
                                             : put_list(f, posting__key(&k), 0, why);
     mem_free(f);
     /* A segment whose rows all died while it was written has never been listed. */
-    return rc == SHOAL_OK || rc == SHOAL_ENOTFOUND ? state__raise_format(s, txn, why) : rc;
+    return rc == SHOAL_ENOTFOUND ? SHOAL_OK : rc;
 }
 
 static enum shoal_err change_words(struct flush *f, struct slice key, const struct rows_block *old,
@@ -569,26 +569,4 @@ enum shoal_err postings_trim(const struct state *s, struct store_txn *txn,
     }
     store_cursor_close(c);
     return rc == SHOAL_ENOTFOUND ? SHOAL_OK : rc;
-}
-
-enum shoal_err postings_trim_words(const struct state *s, struct store_txn *txn,
-                                   const struct fields *fields, uint32_t *left, struct errbuf *why)
-{
-    struct store_cursor *c = NULL;
-    enum shoal_err rc = store_cursor_open(txn, s->tables[STATE_POSTINGS], &c, why);
-    for (size_t i = 0; i < 2 * fields->len && rc == SHOAL_OK; i++) {
-        const struct field *f = &fields->items[i / 2];
-        const struct posting_key head = posting__head(
-            f->number, i % 2 == 0 ? POSTING_CODE : POSTING_VALUE, slice_make(NULL, 0));
-        struct slice key;
-        struct slice value;
-        rc = f->type == FIELD_TEXT ? store_cursor_seek(c, posting__key(&head), &key, &value)
-                                   : SHOAL_ENOTFOUND;
-        for (; rc == SHOAL_OK && *left > 0 && posting__begins(key, posting__key(&head)); --*left) {
-            rc = store_cursor_delete_next(c, &key, &value, why);
-        }
-        rc = rc == SHOAL_ENOTFOUND ? SHOAL_OK : rc;
-    }
-    store_cursor_close(c);
-    return rc == SHOAL_OK ? state__raise_format(s, txn, why) : rc;
 }

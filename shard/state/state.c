@@ -150,10 +150,10 @@ enum shoal_err state_meta_get(const struct state *s, struct store_txn *txn, stru
     }
     const char *b = v.data;
     const uint32_t version = v.len >= 4 ? bytes_get_le32(b) : 0;
-    if (version != STATE_FORMAT_PLAIN && version != STATE_FORMAT_FILES && version != 0) {
+    if ((version < STATE_FORMAT_MIN || version > STATE_FORMAT) && version != 0) {
         return err_set(why, SHOAL_EUNSUPPORTED,
                        "state.mdb: format %" PRIu32 " was written by %s version of the program",
-                       version, version > STATE_FORMAT_FILES ? "a later" : "an earlier");
+                       version, version > STATE_FORMAT ? "a later" : "an earlier");
     }
     if (v.len != STATE_COUNTERS_LEN || version == 0) {
         return damaged(why, STATE_META);
@@ -174,12 +174,7 @@ enum shoal_err state_meta_put(const struct state *s, struct store_txn *txn,
     assert(m->growing_begin <= m->next_row && m->points <= m->next_row);
     const struct slice key = SLICE_LIT(STATE_COUNTERS_KEY);
     uint8_t b[STATE_COUNTERS_LEN] = { 0 };
-    struct slice old = { 0 };
-    const enum shoal_err rc = state__get(s, txn, STATE_META, key, &old, why);
-    if (rc != SHOAL_OK && rc != SHOAL_ENOTFOUND) {
-        return rc;
-    }
-    bytes_put_le32(b, old.len == sizeof(b) ? bytes_get_le32(old.data) : STATE_FORMAT_PLAIN);
+    bytes_put_le32(b, STATE_FORMAT);
     bytes_put_le32(b + 4, m->unerased_s);
     bytes_put_le64(b + 8, m->applied);
     bytes_put_le64(b + 16, m->next_row);

@@ -116,22 +116,6 @@ static void move_past(const struct point_id *id, struct attachment_cursor *at)
     at->key[at->len - 1]++;
 }
 
-/* A dump that is being loaded may have any bytes here, which state_open then refuses. */
-enum shoal_err state__raise_format(const struct state *s, struct store_txn *txn, struct errbuf *why)
-{
-    const struct slice key = SLICE_LIT(STATE_COUNTERS_KEY);
-    uint8_t counters[STATE_COUNTERS_LEN];
-    struct slice old = { 0 };
-    const enum shoal_err rc = state__get(s, txn, STATE_META, key, &old, why);
-    if (old.len != sizeof(counters) || bytes_get_le32(old.data) != STATE_FORMAT_PLAIN) {
-        return rc == SHOAL_ENOTFOUND ? err_set(why, SHOAL_ECORRUPT, "a state lacks its counters")
-                                     : rc;
-    }
-    memcpy(counters, old.data, sizeof(counters));
-    bytes_put_le32(counters, STATE_FORMAT_FILES);
-    return state__put(s, txn, STATE_META, key, slice_make(counters, sizeof(counters)), why);
-}
-
 /* --- files ------------------------------------------------------------------------------------ */
 
 void state__place_attachments(struct state *s, const char *path)
@@ -240,8 +224,7 @@ static enum shoal_err attach_file(const struct state *s, struct store_txn *txn,
     ledger[LEDGER_NEXT]++;
     ledger[LEDGER_BYTES] += file[FILE_BYTES];
     TRY(put_record(s, txn, LEDGER_KEY, ledger, why));
-    TRY(put_record(s, txn, file_key(id, &key), file, why));
-    return state__raise_format(s, txn, why);
+    return put_record(s, txn, file_key(id, &key), file, why);
 }
 
 /* A logged write must be applied, and was admitted by the free pages of LMDB too. So bytes whose

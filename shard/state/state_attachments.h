@@ -13,7 +13,7 @@
  * from the next number on, which later ones replace.
  *
  * Files and numbers are local to a replica. A dump has every attachment in the first form, so it is
- * the same wherever the bytes lie, and earlier versions can load it.
+ * the same wherever the bytes lie.
  *
  * Threads: as state.h. All calls may block on the disk. */
 #ifndef SHOAL_SHARD_STATE_ATTACHMENTS_H

@@ -23,7 +23,6 @@ struct dumping {
     enum state_table table; /* being written */
     uint64_t bytes;
     struct buf attachment;
-    bool has_text_index;
 };
 
 static enum shoal_err put(struct dumping *d, const void *data, size_t len, struct errbuf *why)
@@ -79,9 +78,7 @@ static enum shoal_err put_sealing(struct dumping *d, struct slice key, struct sl
     return rc == SHOAL_OK ? put(d, value.data, value.len, why) : rc;
 }
 
-/* A dump refers to no file: it has the bytes of each attachment, and so the plain format. But with
- * a text index the format stays, or earlier versions would look for its words among the postings.
- */
+/* A dump refers to no file: it has the bytes of each attachment. */
 static enum shoal_err put_meta_entry(void *arg, struct slice key, struct slice value,
                                      struct errbuf *why)
 {
@@ -92,12 +89,6 @@ static enum shoal_err put_meta_entry(void *arg, struct slice key, struct slice v
         const enum shoal_err rc = state_attachment_get(d->state, d->txn, &id, &d->attachment,
                                                        &value, why);
         return rc != SHOAL_OK ? rc : put_sealing(d, slice_make(key.data, key.len - 1), value, why);
-    }
-    if (slice_is(key, STATE_COUNTERS_KEY) && !d->has_text_index) { /* put_all has checked it. */
-        uint8_t counters[STATE_COUNTERS_LEN];
-        memcpy(counters, value.data + STATE_SEAL_LEN, sizeof(counters));
-        bytes_put_le32(counters, STATE_FORMAT_PLAIN);
-        return put_sealing(d, key, slice_make(counters, sizeof(counters)), why);
     }
     /* An attachment whose key is damaged may look local. */
     return kind == META_LOCAL ? state__open(STATE_META, key, value, &value, why)
@@ -125,19 +116,6 @@ static enum shoal_err put_table(struct dumping *d, enum state_table t, struct sl
     return rc == SHOAL_OK ? put(d, end, sizeof(end), why) : rc;
 }
 
-static enum shoal_err find_text_index(struct dumping *d, struct errbuf *why)
-{
-    struct arena arena;
-    struct fields fields;
-    arena_init(&arena, SIZE_MAX);
-    const enum shoal_err rc = state_fields_load(d->state, d->txn, &arena, &fields, why);
-    for (size_t i = 0; i < fields.len; i++) {
-        d->has_text_index = d->has_text_index || fields.items[i].type == FIELD_TEXT;
-    }
-    arena_release(&arena);
-    return rc;
-}
-
 static enum shoal_err put_all(struct dumping *d, struct errbuf *why)
 {
     struct state_meta meta;
@@ -145,10 +123,6 @@ static enum shoal_err put_all(struct dumping *d, struct errbuf *why)
     const uint8_t end = 0;
     bytes_put_le32(head + 8, DUMP_VERSION);
     enum shoal_err rc = state_meta_get(d->state, d->txn, &meta, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    rc = find_text_index(d, why);
     if (rc != SHOAL_OK) {
         return rc;
     }

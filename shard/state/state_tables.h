@@ -72,11 +72,9 @@ enum shoal_err state__get(const struct state *s, struct store_txn *txn, enum sta
 /* The entry of STATE_META with the counters. It begins with the format, u32. */
 #define STATE_COUNTERS_KEY "shard"
 #define STATE_COUNTERS_LEN 56
-/* A state has the first format until it refers to a file that earlier versions do not know. */
-#define STATE_FORMAT_PLAIN 4U
-#define STATE_FORMAT_FILES 5U
-enum shoal_err state__raise_format(const struct state *s, struct store_txn *txn,
-                                   struct errbuf *why);
+#define STATE_FORMAT 5U
+/* It has the same tables. What else may differ is converted by shard/migrate/. */
+#define STATE_FORMAT_MIN 4U
 
 /* What a key of STATE_META is to the attachments. META_LOCAL is their bookkeeping. */
 enum meta_key { META_OTHER, META_LOCAL, META_ATTACHMENT, META_ATTACHMENT_FILE };

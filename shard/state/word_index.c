@@ -222,16 +222,7 @@ static enum shoal_err load_file(void *arg, struct slice name, const struct rows_
     return is_added ? SHOAL_OK : no_memory(why);
 }
 
-static enum shoal_err note_value(void *arg, struct slice value, const struct rows_block *rows,
-                                 bool *enough, struct errbuf *why)
-{
-    (void)value, (void)rows, (void)why;
-    *(bool *)arg = *enough = true;
-    return SHOAL_OK;
-}
-
-static enum shoal_err load_field(struct word_loading *l, struct postings *p, bool *has_old_postings,
-                                 struct errbuf *why)
+static enum shoal_err load_field(struct word_loading *l, struct postings *p, struct errbuf *why)
 {
     struct rows listed;
     struct rows pending;
@@ -247,23 +238,22 @@ static enum shoal_err load_field(struct word_loading *l, struct postings *p, boo
             return no_memory(why);
         }
     }
-    return postings_values(p, l->field, slice_make(NULL, 0), note_value, has_old_postings, why);
+    return SHOAL_OK;
 }
 
 enum shoal_err word_index_load(const struct word_index *x, const struct word_files *files,
-                               bool *has_old_postings, struct errbuf *why)
+                               struct errbuf *why)
 {
     struct arena arena;
     struct postings p = { .state = x->state, .txn = x->txn, .arena = &arena };
     struct word_loading l = { .parts = &x->g->words, .files = files };
     enum shoal_err rc = SHOAL_OK;
-    *has_old_postings = false;
     arena_init(&arena, SIZE_MAX);
     for (size_t i = 0; i < x->fields->len && rc == SHOAL_OK; i++) {
         l.field = x->fields->items[i].number;
         l.needs_positions = x->fields->items[i].phrases;
         if (x->fields->items[i].type == FIELD_TEXT) {
-            rc = load_field(&l, &p, has_old_postings, why);
+            rc = load_field(&l, &p, why);
         }
     }
     postings_end(&p);

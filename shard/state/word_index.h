@@ -25,10 +25,9 @@ struct word_index {
 
 /* --- for the writer --------------------------------------------------------------------------- */
 
-/* Makes the parts that state.mdb describes. *has_old_postings: an earlier version's are left. */
+/* Makes the parts that state.mdb describes. */
 SHOAL_MUST_CHECK enum shoal_err word_index_load(const struct word_index *x,
-                                                const struct word_files *files,
-                                                bool *has_old_postings, struct errbuf *why);
+                                                const struct word_files *files, struct errbuf *why);
 /* Carries out word_plan_writer until it has no plan. It writes nothing to state.mdb, so no part
  * with a file may be waiting for word_index_store. */
 SHOAL_MUST_CHECK enum shoal_err word_index_catch_up(const struct word_index *x, uint64_t published,

@@ -80,8 +80,8 @@ SHOAL_MUST_CHECK enum shoal_err build_budget_disk_room(struct build_budget *b,
  * that. Builds go on. */
 void build_budget_set_refusal(struct build_budget *b, const char *reason);
 const char *build_budget_refusal(struct build_budget *b);
-/* The disk space that merges may plan with for a large segment (shard/segment/segment.h). 0 forbids
- * such segments, as a new budget does: the cluster may have a node that cannot read them. */
+/* The disk space that merges may plan with for a large segment (shard/segment/segment.h). A new
+ * budget has none. */
 void build_budget_set_large_room(struct build_budget *b, uint64_t bytes);
 uint64_t build_budget_large_room(struct build_budget *b);
 

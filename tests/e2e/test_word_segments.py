@@ -61,9 +61,6 @@ def test_words_outlive_a_kill_damage_and_a_snapshot(tmp_path):
         server.ok("POST", "/v1/collections/c/verify")
         name = server.ok("POST", "/collections/c/snapshots")["name"]
         snapshot = data / "snapshots" / "c" / name
-        # Earlier versions would miss its words, so it must have a format that they refuse.
-        counters = snapshot.read_bytes().split(b"\x05\x00\x40\x00\x00\x00shard")[1]
-        assert counters[8] == 5
         server.ok("PUT", "/collections/c/snapshots/recover", {"location": f"file://{snapshot}"})
         assert ranked(server) == scores
         server.ok("POST", "/v1/collections/c/verify")

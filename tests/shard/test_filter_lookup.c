@@ -1,8 +1,8 @@
 /* Payload indexes over a real store: what they say of a filter is what each payload says, through
  * random payloads, changes and filters of every kind. */
+#include "tests/shard/test_field_support.h"
 #include "tests/shard/test_filter_random.h"
 #include "tests/shard/test_shard_support.h"
-#include "tests/shard/test_field_support.h"
 
 #include "base/buf.h"
 #include "base/json/json.h"
@@ -94,7 +94,6 @@ static void index_words(struct fixture *f, const struct field_index *x)
     const struct schema schema = schema_single(DIM, DISTANCE_EUCLID);
     const struct word_files none = { .dir = NULL };
     struct errbuf why = { 0 };
-    bool has_old_postings = false;
     generation_unref(f->g);
     must(generation_new(&schema, FIRST_ROW, &f->g), &why);
     for (;;) {
@@ -114,7 +113,7 @@ static void index_words(struct fixture *f, const struct field_index *x)
         must(generation_append(f->g, &id, &vectors, &row), &why);
     }
     const struct word_index words = { x->state, x->txn, f->g, &x->fields };
-    must(word_index_load(&words, &none, &has_old_postings, &why), &why);
+    must(word_index_load(&words, &none, &why), &why);
     must(word_index_catch_up(&words, 0, WORD_MEMORY_MAX, 0, &why), &why);
 }
 

@@ -61,19 +61,6 @@ static enum shoal_err fetch(struct rig *r, uint8_t n, struct errbuf *why)
     return rc;
 }
 
-static uint32_t format_of(struct rig *r)
-{
-    struct store_txn *txn = NULL;
-    struct slice value;
-    assert_int_equal(store_read_begin(state_store(r->shard->state), &txn, NULL), SHOAL_OK);
-    assert_int_equal(
-        state__get(r->shard->state, txn, STATE_META, SLICE_LIT(STATE_COUNTERS_KEY), &value, NULL),
-        SHOAL_OK);
-    const uint32_t format = bytes_get_le32(value.data);
-    store_read_end(txn);
-    return format;
-}
-
 /* Returns the state of a snapshot, which the caller releases. */
 static struct buf dump(struct rig *r)
 {
@@ -157,7 +144,6 @@ static void test_values_in_lmdb_are_converted_and_stay_the_same_to_others(void *
     attach(r, 0);
     attach(r, 1);
     assert_int_equal(fetch(r, 1, NULL), SHOAL_OK);
-    assert_int_equal(format_of(r), STATE_FORMAT_PLAIN);
     assert_int_equal(shard_digest(r->shard, rig_deadline(), &digests[0], NULL), SHOAL_OK);
     struct buf before = dump(r);
 
@@ -170,7 +156,6 @@ static void test_values_in_lmdb_are_converted_and_stay_the_same_to_others(void *
     struct buf after = dump(r);
     assert_true(slice_equal(buf_slice(&before), buf_slice(&after)));
     rig_upsert(r, point_id_num(2), 2, "");
-    assert_int_equal(format_of(r), STATE_FORMAT_FILES);
     assert_int_equal(fetch(r, 0, NULL), SHOAL_OK);
 
     assert_int_equal(install(r, &after, NULL), SHOAL_OK);
