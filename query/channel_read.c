@@ -224,17 +224,6 @@ static bool may_differ(enum shoal_err rc)
     }
 }
 
-/* An earlier version answers with what it has, and does not say what that is. */
-static void refuse_unknown(const struct channel_call *call, struct shard_answer *a)
-{
-    if (a->rc == SHOAL_OK && call->request.fresh.latest && a->seen == 0) {
-        a->rc = err_set(&a->why, SHOAL_EUNAVAILABLE,
-                        "a replica of an earlier version does not know the latest state; upgrade "
-                        "its process");
-        a->len = 0;
-    }
-}
-
 /* What was written through this process is not there any more, as after the shard was put back to
  * an earlier state. That is not the client's concern, who asked for no more than this process did.
  */
@@ -256,7 +245,6 @@ static bool take(struct channel_readers *r, struct channel_call *call, struct at
     struct shard_answer *result = &a->call.result;
     const uint64_t took_ns = result->took_ns;
     channel__take(&a->call);
-    refuse_unknown(call, result);
     forget_written(r, call, result);
     const bool failed = may_differ(result->rc);
     a->is_open = false;

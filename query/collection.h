@@ -54,9 +54,6 @@ struct collection_source {
     struct collection *(*renew)(void *arg, const char *name, uint64_t deadline_ns);
     /* Returns when the collection takes readers (readers.h). NULL: it needs no preparation. */
     enum shoal_err (*enable_readers)(void *arg, const char *name, bool joint, struct errbuf *why);
-    /* May refuse a write before any shard gets it. NULL: all are admitted. */
-    enum shoal_err (*admit)(void *arg, const struct collection *c, const struct query_context *ctx,
-                            const struct op *op, struct errbuf *why);
     void *arg; /* outlives the collection */
 };
 

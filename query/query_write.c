@@ -526,9 +526,6 @@ static enum shoal_err write_with_readers(const struct collection *c,
     struct readers_written readers;
     *out = (struct query_written){ 0 };
     enum shoal_err rc = readers_prepare_op(&op, ctx->arena, &readers, why);
-    if (rc == SHOAL_OK && c->source.admit != NULL) {
-        rc = c->source.admit(c->source.arg, c, ctx, &op, why);
-    }
     if (rc == SHOAL_OK && readers.some && c->source.enable_readers != NULL &&
         (!c->takes_readers || (readers.joint && !c->has_joint_readers))) {
         rc = c->source.enable_readers(c->source.arg, c->name, readers.joint, why);

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
-# Upgrades clusters of an earlier commit to this build, one process at a time, under load. The
-# programs of that commit are built from git into the cache, once, with the libraries that it pins.
+# Upgrades clusters of an earlier commit to this build, one process at a time, under load. A commit
+# before 0.6.0 must be refused instead, and its data converted. The programs of that commit are
+# built from git into the cache, once, with the libraries that it pins.
 #
 #   test_upgrade.sh [COMMIT]    by default 0814e0af, the last release
 #
@@ -37,7 +38,9 @@ build_earlier() {
 }
 
 with_lock "earlier-$KEY" build_earlier
+tests=(tests/e2e/test_upgrade.py)
+! git merge-base --is-ancestor 0814e0af "$COMMIT" ||
+    tests+=(tests/e2e/test_providers.py tests/e2e/test_limit_changes.py)
 venv=$(deps/venv.sh build tests/requirements.txt)
 SHOAL_BIN_DIR=${SHOAL_BIN_DIR:-$PWD/build/bin} SHOAL_EARLIER_SHOALD=$FINAL/shoald \
-    "$venv/bin/python" -m pytest -q -rs -p no:cacheprovider --rootdir tests/e2e \
-    tests/e2e/test_upgrade.py tests/e2e/test_providers.py tests/e2e/test_limit_changes.py
+    "$venv/bin/python" -m pytest -q -rs -p no:cacheprovider --rootdir tests/e2e "${tests[@]}"

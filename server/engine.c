@@ -5,6 +5,7 @@
 #include "base/scan.h"
 #include "base/thread.h"
 #include "server/crash_mark.h"
+#include "server/directory/directory_version.h"
 #include "server/directory/vitals.h"
 #include "server/gateway/gateway_config.h"
 #include "server/node/eraser.h"
@@ -357,6 +358,11 @@ enum shoal_err engine_wait_ready(struct engine *e, uint64_t deadline_ns, struct 
         return rc;
     }
     if (e->node == NULL) { /* Without a leader it serves all the same, and /readyz says so. */
+        rc = directory_raise_version(e->directory, false, deadline_ns, why);
+        if (rc == SHOAL_EVALIDATION) {
+            return rc;
+        }
+        err_clear(why);
         rc = directory_confirm(e->directory, deadline_ns, NULL);
         return rc == SHOAL_ECANCELED ? rc : SHOAL_OK;
     }

@@ -12,9 +12,8 @@
  * have a little less time than the bundle, so that a shard which runs into its deadline does not
  * take the answers of the others with it.
  *
- * A node of an earlier version refuses a bundle, and so does one whose answers do not fit into one
- * message. Each part then gets that refusal as its reply (bundle_was_refused), and can be sent
- * alone.
+ * A node refuses a bundle whose answers do not fit into one message. Each part then gets that
+ * refusal as its reply (bundle_was_refused), and can be sent alone.
  *
  * Threads: a bundler belongs to one thread. The rest is as in transport.h. */
 #ifndef SHOAL_WIRE_BUNDLE_H

@@ -7,8 +7,8 @@
  *
  * The handshake is a WIRE_PING whose raw part is four little-endian numbers of 8 bytes:
  * HANDSHAKE_MAGIC, the sender's cluster, the sender's data directory, and the data directory that
- * it wants. The reply has the same form. Earlier versions and generators return a ping unchanged,
- * which proves nothing; they are taken for whom the address names. Clients send no handshake.
+ * it wants. The reply has the same form. A generator returns the ping unchanged, which is enough
+ * only for an address without an id. Clients send no handshake.
  *
  * A process that is in a trust zone (base/zone.h) puts its name behind the numbers, padded with
  * zeros to 32 bytes; a generator in one answers too. An address that ends in `~` and a zone carries

@@ -11,7 +11,6 @@
 /* The largest message fits, with some before it. */
 #define BOX_BYTES_MAX (48u << 20)
 #define FRAME_WAIT_MS 5000u
-#define EPOCH_UNTOLD 1u
 
 struct box {
     struct raft_post *post;
@@ -41,7 +40,7 @@ enum shoal_err raft_post_new(const struct raft_post_config *config, struct raft_
         return SHOAL_ENOMEM;
     }
     (*out)->config = *config;
-    (*out)->epoch = config->seed / 2 + EPOCH_UNTOLD + 1;
+    (*out)->epoch = config->seed / 2 + 1;
     mutex_init(&(*out)->mutex);
     return SHOAL_OK;
 }
@@ -96,7 +95,7 @@ static uint64_t epoch_of(const struct transport_reply *reply)
     if (frame_decode(transport_reply_bytes(reply), &f, NULL) != SHOAL_OK || f.status != SHOAL_OK) {
         return 0;
     }
-    return f.raw.len >= sizeof(uint64_t) ? bytes_get_le64(f.raw.data) : EPOCH_UNTOLD;
+    return f.raw.len >= sizeof(uint64_t) ? bytes_get_le64(f.raw.data) : 0;
 }
 
 static void on_arrival(void *arg, enum shoal_err rc, struct transport_reply *reply)

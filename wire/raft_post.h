@@ -10,7 +10,7 @@
  * The post also watches its links for all groups at once, so that idle groups need no heartbeats.
  * The raw part of a reply is the u64 epoch of the process that sends it. That number is another at
  * each start, and changes when the process finds a link silent: it may be the only one that can
- * tell. Earlier versions reply without one, and their epoch counts as 1.
+ * tell.
  *
  * Threads: any. */
 #ifndef SHOAL_WIRE_RAFT_POST_H

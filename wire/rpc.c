@@ -79,9 +79,6 @@ enum shoal_err rpc_decode(struct rpc_call *call, struct slice message, struct er
     set_defaults(rpc->reply, call->reply);
     const enum shoal_err rc = rpc->has_bytes ? wire_read_piece_reply(message, &unused, &text, why)
                                              : wire_read_json(message, &unused, &text, why);
-    if (rc == SHOAL_EPROTO && rpc->since != 0) {
-        return err_set(why, SHOAL_EUNSUPPORTED, "it is of an earlier version");
-    }
     if (rc != SHOAL_OK || rpc->reply == NULL) {
         return rc;
     }

@@ -9,7 +9,7 @@
  *     }
  *     const struct rpc node_digest_rpc = { .name = "shard.digest",
  *         .request = RPC_ONE("shard", uint64_t, json_u64_type), .reply = &digest_type,
- *         .handler = answer_digest, .since = CLUSTER_0_4 };
+ *         .handler = answer_digest };
  *
  * The table in server/front/nng/front_calls.c lists the rows that nodes and gateways answer. A
  * model worker has a listener of its own, with the list in model_worker.c. A caller fills a struct
@@ -20,6 +20,7 @@
  *     rpc_encode, rpc_decode   leave the sending to the caller, as for a callback
  *
  * Requests and replies are decoded leniently (base/json/json_codec.h), so either may gain members.
+ * A new call waits for its cluster version (server/directory/directory_version.h).
  *
  * Threads: any. Functions that wait must not run on the transport's own threads. */
 #ifndef SHOAL_WIRE_RPC_H
@@ -43,10 +44,6 @@ struct rpc {
     const struct json_type *request;
     const struct json_type *reply;
     rpc_handler *handler;
-    /* The least cluster version in which every process knows the call; 0: all releases do. An older
-     * process refuses it as malformed, which callers get as SHOAL_EUNSUPPORTED. A feature that
-     * needs every process passes this number to directory_require. */
-    uint32_t since;
     /* The request has an attachment and may be relayed, so it travels as a WIRE_WORKER_CALL. */
     bool has_bytes;
 };

@@ -78,8 +78,8 @@ struct nng_peer {
     bool has_nonces;
     bool is_earlier;          /* The listener knows no proofs. */
     uint64_t secrets_version; /* of those that the listener was last shown */
-    size_t pipes_len;  /* of which something is left */
-    uint64_t timer_ns; /* when it fires; NEVER: it is not set */
+    size_t pipes_len;         /* of which something is left */
+    uint64_t timer_ns;        /* when it fires; NEVER: it is not set */
     bool closed;
     uint64_t connected_ns;     /* when the connection came */
     uint64_t patient_until_ns; /* no call is given up before, when there is no connection */
@@ -375,6 +375,9 @@ static void end_handshake(struct nng_peer *peer, struct pipe *p, struct slice re
     if (handshake_decode(reply, true, &listener)) {
         verdict = handshake_judge(&own, &listener);
         transport_nng__pipe_take_zone(p, listener.zone);
+    } else if (verdict == HANDSHAKE_ACCEPTED && peer->wanted != 0) {
+        refuse_listener(peer, p, "it is a model worker, or runs a release before 0.6.0");
+        return;
     }
     if (verdict == HANDSHAKE_ACCEPTED && peer->wanted_zone[0] != '\0' &&
         strcmp(peer->wanted_zone, transport_nng__pipe_zone(p)) != 0) {

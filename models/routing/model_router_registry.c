@@ -189,28 +189,13 @@ static enum shoal_err take_registration(struct worker_registry *r, struct json_v
     return rc;
 }
 
-/* Releases before 0.5.0 tell none. */
-static enum shoal_err check_release(const char *who, uint32_t release, struct errbuf *why)
-{
-    if (release >= CLUSTER_0_6) {
-        return SHOAL_OK;
-    }
-    char told[32] = "a release before 0.5.0";
-    if (release > 0) {
-        (void)snprintf(told, sizeof(told), "release 0.%" PRIu32 ".0", release);
-    }
-    return err_set(why, SHOAL_EUNSUPPORTED,
-                   "%s runs %s, and this gateway needs at least 0.6.0: upgrade the worker", who,
-                   told);
-}
-
 enum shoal_err model_router_register(struct model_router *router, struct json_value arg,
                                      struct errbuf *why)
 {
     char who[MODEL_ROUTER_NAME_MAX + sizeof("worker ")] = "worker ";
     const uint32_t release = json_u32_or(arg, "release", 0);
     (void)slice_put(who, sizeof(who), strlen(who), json_string_or(arg, "name", ""));
-    TRY(check_release(who, release, why));
+    TRY(directory_check_release(release, who, why));
     TRY(take_registration(router->registry, arg, false, why));
     if (router->directory != NULL) {
         directory_note_release(router->directory, release, who);

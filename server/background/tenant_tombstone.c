@@ -52,7 +52,7 @@ enum shoal_err tenant_tombstone_write(struct call *call, struct slice tenant,
 {
     struct errbuf why = { 0 };
     const enum shoal_err rc = put(call, tenant, *t, &why);
-    if (rc == SHOAL_EUNSUPPORTED || rc == SHOAL_EFULL) {
+    if (rc == SHOAL_EFULL) {
         return call_warn(call,
                          "a new tenant of this name will get what is left of this one, unasked: %s",
                          err_why(&why, rc));

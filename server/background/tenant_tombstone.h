@@ -27,8 +27,8 @@ struct tenant_tombstone {
 /* Reads from the map as it is now. SHOAL_ENOMEM. */
 SHOAL_MUST_CHECK enum shoal_err tenant_tombstone_read(struct call *call, struct slice tenant,
                                                       struct tenant_tombstone *out);
-/* Replaces the record of t->revision, which may be RECORD_ANY. If the catalog has no room for it or
- * is of an earlier version, the call gets a warning. Other errors are those of record_put. */
+/* Replaces the record of t->revision, which may be RECORD_ANY. If the catalog has no room for it,
+ * the call gets a warning. Other errors are those of record_put. */
 SHOAL_MUST_CHECK enum shoal_err tenant_tombstone_write(struct call *call, struct slice tenant,
                                                        const struct tenant_tombstone *t);
 /* Returns whether a sweep left no point in the collection, and the catalog has not changed it. */

@@ -5,7 +5,6 @@
 #include "base/mem.h"
 #include "base/scope.h"
 #include "server/directory/directory_notices.h"
-#include "server/directory/directory_version.h"
 #include "server/directory/problems.h"
 #include "server/directory/vitals.h"
 #include "server/gateway/gateway_config.h"
@@ -40,7 +39,7 @@ void unfinished_copy_begin(struct service *s, struct collection_settings *settin
 {
     struct directory *d = directory_of(s);
     atomic_fetch_add(&s->copies, 1);
-    settings->copier = directory_version(d) >= CLUSTER_0_5 ? directory_own_number(d) : 0;
+    settings->copier = directory_own_number(d);
 }
 
 void unfinished_copy_end(struct service *s)

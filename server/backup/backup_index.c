@@ -1,12 +1,13 @@
 #include "server/backup/backup_index.h"
 
 #include "base/json/json_members.h"
+#include "server/backup/migrate/backup_migrate.h"
 #include "server/backup/store_json.h"
 
 #include <stdio.h>
 
 #define FORMAT "shoal-backups"
-/* Earlier versions refuse another number, and pass over members that they do not know. */
+/* Readers refuse another number, and pass over members that they do not know. */
 #define VERSION 1u
 
 struct backup *backup_index_find(const struct backup_index *index, struct slice name)
@@ -92,7 +93,6 @@ static bool has_zones(const void *collection)
     return ((const struct backup_collection *)collection)->zones != NULL;
 }
 
-#define UNKNOWN_MS UINT64_MAX
 static const struct json_key collection_keys[] = {
     { JSON_FIELD("name", struct backup_collection, name), .required = true },
     { JSON_FIELD("bytes", struct backup_collection, bytes), .required = true },
@@ -103,7 +103,7 @@ static const struct json_key collection_keys[] = {
 };
 static const struct json_type collection_type = {
     JSON_OBJECT_TYPE(struct backup_collection, collection_keys),
-    .defaults = &(const struct backup_collection){ .saved_ms = UNKNOWN_MS },
+    .defaults = &(const struct backup_collection){ .saved_ms = BACKUP_SAVED_UNKNOWN },
 };
 
 static const struct json_key gap_keys[] = {
@@ -116,7 +116,6 @@ static const struct json_type gap_type = {
     .defaults = &(const struct backup_gap){ .name = "", .reason = "" },
 };
 
-/* Earlier versions write only the required members. */
 static const struct json_key backup_keys[] = {
     { JSON_FIELD("name", struct backup, name), .required = true, .min = 1 },
     { JSON_FIELD("created", struct backup, created_s), .required = true },
@@ -135,20 +134,13 @@ static const struct json_key backup_keys[] = {
 };
 static const struct json_type backup_type = { JSON_OBJECT_TYPE(struct backup, backup_keys) };
 
-/* Guesses what earlier versions do not write. */
 static enum shoal_err read_backup(struct json_value v, struct arena *arena, struct backup *out)
 {
     TRY(json_decode(&backup_type, v, arena, out, NULL));
     if (out->catalog_sha256[0] != '\0' && !digest_is_hex(out->catalog_sha256)) {
         return SHOAL_EPROTO;
     }
-    if (!json_get_bool(v, "of_all", &out->is_of_all)) {
-        out->is_of_all = out->is_scheduled || out->collections_len > 1;
-    }
-    for (size_t i = 0; i < out->collections_len; i++) {
-        struct backup_collection *c = &out->collections[i];
-        c->saved_ms = c->saved_ms == UNKNOWN_MS ? out->created_s * 1000 : c->saved_ms;
-    }
+    backup_migrate_entry(v, out);
     return backup_index_names(out, 0, arena);
 }
 

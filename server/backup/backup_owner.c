@@ -1,5 +1,6 @@
 #include "server/backup/backup_owner.h"
 
+#include "server/backup/migrate/backup_migrate.h"
 #include "server/backup/sleep_index.h"
 
 #include <inttypes.h>
@@ -30,22 +31,6 @@ static void name_heir(uint64_t cluster, char out[MARK_NAME_MAX])
 
 /* --- who owns the store ----------------------------------------------------------------------- */
 
-/* Earlier versions did not note who made a backup. It is taken for this cluster's if this data
- * directory was there at the time and the cluster still has one of its collections. Names alone
- * would not do, since programs make their collections anew in an empty successor. */
-static bool seems_own(const struct backups_config *config, const struct backup *backup)
-{
-    SCOPED(catalog_map_unref) struct catalog_map *m = directory_map(config->directory);
-    for (size_t i = 0; i < backup->collections_len; i++) {
-        const struct slice name = slice_from_str(backup->collections[i].name);
-        if (catalog_map_find(m, name) != NULL &&
-            snapshots_could_have_taken(config->snapshots, name, backup->created_s)) {
-            return true;
-        }
-    }
-    return false;
-}
-
 static enum shoal_err find_by_sleepers(struct backup_store *store, struct backup_owner *out,
                                        struct errbuf *why)
 {
@@ -72,9 +57,9 @@ enum shoal_err backup_owner_find(const struct backups_config *config, struct bac
     char heir[MARK_NAME_MAX];
     const struct backup *head = find_head(index);
     *out = (struct backup_owner){ .cluster = directory_cluster(config->directory) };
-    out->is_owner = head != NULL &&
-                    (head->cluster == 0 || out->cluster == 0 ? seems_own(config, head)
-                                                             : head->cluster == out->cluster);
+    out->is_owner = head != NULL && (head->cluster == 0 || out->cluster == 0
+                                         ? backup_migrate_seems_own(config, head)
+                                         : head->cluster == out->cluster);
     enum shoal_err rc = head == NULL ? find_by_sleepers(store, out, why) : SHOAL_OK;
     if (rc != SHOAL_OK || out->is_owner) {
         return rc;
@@ -97,8 +82,7 @@ enum shoal_err backup_owner_inherit(struct backup_owner *owner, struct backup_st
         return SHOAL_OK;
     }
     if (owner->cluster == 0) {
-        return err_set(why, SHOAL_EUNSUPPORTED,
-                       "this cluster has no id until the process with its catalog is upgraded");
+        return err_set(why, SHOAL_EUNAVAILABLE, "this process has not reached its cluster yet");
     }
     name_heir(owner->cluster, heir);
     const enum shoal_err rc = store->ops->put(store, heir, SLICE_LIT("{}"), why);

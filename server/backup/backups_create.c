@@ -4,7 +4,6 @@
 #include "server/backup/backups_private.h"
 #include "server/backup/sleep_store.h"
 #include "server/backup/store_sharing.h"
-#include "server/directory/directory_version.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -267,16 +266,13 @@ static enum shoal_err take_and_send(struct backup_job *job, size_t i,
     return rc;
 }
 
-/* Gateways before 0.6.0 cannot restore a backup that reuses parts. If one of them is bad in the
- * store, all is read again. */
+/* If a part that is to be reused is bad in the store, all is read again. */
 static enum shoal_err save_changes(struct backup_job *job, size_t i, struct errbuf *why)
 {
     const struct backup_collection *found = NULL;
     SCOPED(backup_parts_release) struct backup_parts earlier = { .list = NULL };
     job->is_store_at_fault = true;
-    if (directory_version(job->config->directory) >= CLUSTER_0_6) {
-        TRY(load_last_copy(job, i, true, &found, &earlier, why));
-    }
+    TRY(load_last_copy(job, i, true, &found, &earlier, why));
     job->is_store_at_fault = false;
     const enum shoal_err rc = take_and_send(job, i, &earlier, why);
     if (rc != SHOAL_ECORRUPT || !job->is_store_at_fault || earlier.members_len == 0) {

@@ -7,7 +7,6 @@
 #include "server/catalog/catalog_aliases.h"
 #include "server/catalog/catalog_command.h"
 #include "server/catalog/catalog_sleep.h"
-#include "server/directory/directory_version.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -363,8 +362,7 @@ static enum shoal_err restore_copies(struct run *r, struct restore_source *sourc
     struct errbuf why = { 0 };
     const enum shoal_err claimed = claim(r, source, &index, &why);
     atomic_store(&t->has_entries, true);
-    const bool may_adopt = claimed == SHOAL_OK && r->config->takes_sleepers &&
-                           directory_version(r->config->directory) >= CLUSTER_0_4;
+    const bool may_adopt = claimed == SHOAL_OK && r->config->takes_sleepers;
     enum shoal_err rc = SHOAL_OK;
     for (size_t i = 0; i < r->plan->items_len; i++) {
         struct restore_item *item = &r->plan->items[i];

@@ -11,7 +11,6 @@
 #include "server/catalog/catalog_command.h"
 #include "server/catalog/catalog_sleep.h"
 #include "server/catalog/refusals.h"
-#include "server/directory/directory_version.h"
 
 #include <string.h>
 
@@ -136,9 +135,6 @@ static enum shoal_err fall_asleep(struct sleeper *s, const struct catalog_collec
     struct buf command;
     uint64_t revision = 0;
     uint64_t sent = 0;
-    if (directory_require(s->config->directory, CLUSTER_0_3, "sleep", why) != SHOAL_OK) {
-        return SHOAL_EUNAVAILABLE;
-    }
     TRY(backup_target_check_expiry(s->target, why));
     buf_init(&command, CATALOG_COMMAND_MAX);
     (void)catalog_command_close(&command, name, c->revision, object);

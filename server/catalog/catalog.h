@@ -165,7 +165,7 @@ struct catalog_alias {
 
 /* One consistent picture. */
 struct catalog_map {
-    uint64_t cluster;    /* its id (catalog_cluster_id); 0: an earlier version has not told it */
+    uint64_t cluster;    /* its id (catalog_cluster_id); 0: not known */
     uint64_t epoch;      /* grows with every change */
     uint64_t next_shard; /* ids not yet given out */
     uint64_t next_node;
@@ -200,9 +200,7 @@ struct catalog_map {
     uint64_t records_sum;            /* as the catalog's file has it */
     struct catalog_ledger *ledger;   /* of copies of the catalog; NULL: empty (catalog_ledger.h) */
     uint64_t ledger_sum;             /* likewise */
-    bool can_grow;                   /* it came from a catalog that can have several copies */
-    bool earlier;   /* it came from a catalog that knows only settings of the earlier form */
-    bool has_parts; /* some shard does not serve yet */
+    bool has_parts;                  /* some shard does not serve yet */
     atomic_uint refs;
 };
 
@@ -242,9 +240,8 @@ typedef enum shoal_err catalog_change_fn(void *arg, struct catalog_collection *w
                                          struct catalog_collection *is, struct errbuf *why);
 enum shoal_err catalog_map_compare(const struct catalog_map *was, const struct catalog_map *is,
                                    catalog_change_fn *each, void *arg, struct errbuf *why);
-/* The map as one JSON text and back: how it travels to other processes. `earlier`: to one that
- * knows only settings of the earlier form (settings_parse_earlier). */
-enum shoal_err catalog_map_print(const struct catalog_map *m, bool earlier, struct buf *out);
+/* The map as one JSON text and back: how it travels to other processes. */
+enum shoal_err catalog_map_print(const struct catalog_map *m, struct buf *out);
 SHOAL_MUST_CHECK enum shoal_err catalog_map_parse(struct slice json, struct catalog_map **out,
                                                   struct errbuf *why);
 
@@ -333,7 +330,7 @@ enum shoal_err catalog_command_install(struct buf *out, struct slice pending, st
 /* The only shard of the pending collection takes the place of the shard with this id, and gets its
  * further replicas on the nodes that had that one. SHOAL_ENOTFOUND: it is gone, or nothing is
  * pending under that name. SHOAL_ECONFLICT: it is being split, or the collection has changed in a
- * way that the new shard has missed. Versions up to 0.3.0 do not know this command. */
+ * way that the new shard has missed. */
 enum shoal_err catalog_command_install_shard(struct buf *out, struct slice pending,
                                              struct slice collection, uint64_t shard);
 /* `actions` as catalog_aliases_check wants them: all or none of them come to hold. */

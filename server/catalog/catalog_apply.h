@@ -21,7 +21,8 @@ struct catalog_command {
     struct catalog_shape shape;
     struct slice settings, pending;
     uint64_t shards, replicas, first_shard, replaces;
-    bool keyed, wakes, knows_readers;
+    bool keyed, wakes;
+    bool knows_readers; /* A leader of 0.6.0 deletes no collection with readers without it. */
     const char *const *keys;
     size_t keys_len;
     struct catalog_numbers slots_ends;

@@ -21,8 +21,8 @@
 #include "server/catalog/catalog_split.h"
 #include "server/catalog/catalog_tenants.h"
 #include "server/catalog/cluster_version.h"
+#include "server/catalog/migrate/catalog_migrate.h"
 #include "server/catalog/replica_placement.h"
-#include "server/catalog/settings_member.h"
 
 #include <assert.h>
 #include <inttypes.h>
@@ -88,7 +88,7 @@ static bool has_dropped(const void *cmd)
     FIELD_AS(member, json_bool_type), .form = JSON_POINTER, .if_empty = JSON_LEFT_OUT
 #define SHA256 REQUIRED(sha256), .min = DIGEST_HEX_LEN, .max = DIGEST_HEX_LEN
 #define SHAPE CATALOG_SHAPE_FIELD(struct catalog_command, shape)
-/* settings_member_get reads them, since earlier versions send another member. */
+/* settings_member_get reads them, since old logs have another member. */
 #define SETTINGS FIELD_AS(settings, json_raw_type), .take = json_take_seen
 
 static const struct json_key create_keys[] = {
@@ -223,29 +223,6 @@ enum shoal_err catalog_command_print(struct buf *out, const char *what,
     return out->failed;
 }
 
-enum shoal_err catalog_command_earlier(struct slice command, struct buf *out, struct errbuf *why)
-{
-    SCOPED(json_free) struct json_doc *doc = NULL;
-    SCOPED(buf_release) struct buf text = buf_make(CATALOG_COMMAND_MAX);
-    struct json_writer w;
-    struct slice key;
-    struct json_value member;
-    TRY(json_parse(command, &doc, why));
-    json_writer_init(&w, out);
-    json_begin_object(&w);
-    for (struct json_iter it = json_iter(json_root(doc)); json_next(&it, &key, &member);) {
-        if (slice_is(key, "settings")) {
-            (void)json_print(member, &text);
-            TRY(settings_member_put_earlier(&w, buf_slice(&text), why));
-        } else {
-            json_key_slice(&w, key);
-            json_put_value(&w, member);
-        }
-    }
-    json_end_object(&w);
-    return out->failed;
-}
-
 /* --- applying ------------------------------------------------------------------------------- */
 
 enum shoal_err catalog_find_shard(struct catalog_map *m, struct catalog_command *cmd,
@@ -275,7 +252,7 @@ static enum shoal_err dispatch(struct catalog_map *m, const struct command_kind 
                        "the collection has fallen asleep; repeat the request");
     }
     SCOPED(catalog_collection_unref) struct catalog_collection *was = NULL;
-    if ((kind->flags & DROPS) && named != NULL && m->cluster_version >= CLUSTER_0_5) {
+    if ((kind->flags & DROPS) && named != NULL && !catalog_migrate_has_old_rules(m)) {
         was = m->collections[catalog_map_place(m, cmd->name)];
         catalog_collection_ref(was);
     }
@@ -312,26 +289,6 @@ static enum shoal_err apply_json(struct catalog_map *m, const struct command_kin
     catalog_replicas_avoid(m, NULL, 0);
     *value = cmd.result;
     return SHOAL_OK;
-}
-
-/* A gateway without readers lets tenants delete the internal collections, which have their mark. */
-enum shoal_err catalog_command_admit(const struct catalog_map *m, struct slice command,
-                                     struct errbuf *why)
-{
-    SCOPED(json_free) struct json_doc *doc = NULL;
-    const enum shoal_err rc = json_parse(command, &doc, NULL);
-    if (rc != SHOAL_OK) { /* Applying it says what is wrong with it. */
-        return rc == SHOAL_ENOMEM ? rc : SHOAL_OK;
-    }
-    const struct json_value v = json_root(doc);
-    const struct catalog_collection *c = catalog_map_find(m, json_string_or(v, "name", ""));
-    bool is_refused = false;
-    if (json_has_string(v, "do", "delete") && !json_is_true(v, "knows_readers") && c != NULL) {
-        TRY(settings_member_has_readers(c->settings, &is_refused));
-    }
-    return is_refused ? err_set(why, SHOAL_EDENIED,
-                                "a gateway of an earlier version cannot delete `%s`", c->name)
-                      : SHOAL_OK;
 }
 
 enum shoal_err catalog_command_apply(struct catalog_map *m, struct slice command, uint64_t *value,

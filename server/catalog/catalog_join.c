@@ -118,7 +118,7 @@ enum shoal_err catalog_join_apply(struct catalog_map *m, struct catalog_command 
     TRY(admit(m, cmd, zone, &at, why));
     struct catalog_node *n = &m->nodes[at];
     memcpy(n->zone, zone, sizeof(zone));
-    n->can_seat = cmd->can_seat; /* An earlier version does not say so. */
+    n->can_seat = cmd->can_seat;
     cmd->result = n->id;
     return catalog_is_expelled(m, n->identity)
                ? err_set(why, SHOAL_ECONFLICT, "the cluster was recovered without this node")

@@ -22,32 +22,15 @@
 #include "server/catalog/catalog_sleep.h"
 #include "server/catalog/catalog_split.h"
 #include "server/catalog/catalog_tenants.h"
-#include "server/catalog/catalog_zones.h"
+#include "server/catalog/migrate/catalog_migrate.h"
 #include "server/catalog/settings_member.h"
 
 #include <assert.h>
 #include <inttypes.h>
 #include <string.h>
 
-/* Of the whole, and of a map whose collections are kept apart: where there is one copy of the
- * catalog, where there are several, and where it has tenants. */
-#define MAP_VERSION 3u
-#define REST_VERSION 4u
-#define GROUP_REST_VERSION 5u
-#define TENANTS_REST_VERSION 6u
-/* Both, where a shard is split or was: earlier versions look for its points elsewhere. */
-#define SPLIT_REST_VERSION 7u
-#define SPLIT_MAP_VERSION 8u
-/* Where it counts quotas: earlier versions would begin them anew. */
-#define LEDGER_REST_VERSION 9u
-/* Where it has records, which earlier versions would drop. The state that one copy sends to another
- * has this number too. */
-#define RECORDS_REST_VERSION 10u
-/* Both of these, once it has a cluster version. */
-#define UPGRADED_REST_VERSION 11u
-/* The same with settings of the earlier form (settings_parse_earlier). */
-#define EARLIER_MAP_VERSION 1u
-#define EARLIER_REST_VERSION 2u
+/* Of the whole, and of a map whose collections are kept apart. */
+#define MAP_FORMAT 11u
 
 /* --- a collection ----------------------------------------------------------------------------- */
 
@@ -84,7 +67,7 @@ static const struct json_key shard_keys[] = {
 };
 static const struct json_type shard_type = { JSON_OBJECT_TYPE(struct catalog_shard, shard_keys) };
 
-/* A collection's text without its settings, which have two forms (settings_member.h). */
+/* A collection's text without its settings (settings_member.h). */
 struct stored_collection {
     struct slice name;
     uint64_t revision;
@@ -161,19 +144,11 @@ static const struct json_key node_keys[] = {
 };
 static const struct json_type node_type = { JSON_OBJECT_TYPE(struct catalog_node, node_keys) };
 
-static void write_true(struct json_writer *w, const void *unused)
-{
-    (void)unused;
-    json_put_bool(w, true);
-}
-
 static bool has_group(const void *map)
 {
     return ((const struct catalog_map *)map)->group.cluster != 0;
 }
 
-/* Every catalog of this version can grow, wherever its map came from. */
-static const struct json_type can_grow_type = { .write = write_true, .take = json_take_bool };
 static const struct json_key head_keys[] = {
     { REQUIRED(catalog_map, epoch) },
     { REQUIRED(catalog_map, next_shard) },
@@ -189,7 +164,6 @@ static const struct json_key head_keys[] = {
       .take = catalog_take_list, .is_checked = true, .if_empty = JSON_LEFT_OUT },
     { JSON_FIELD_LIST("discarded", struct catalog_map, discarded, discarded_len, json_u64_type),
       .is_checked = true, .if_empty = JSON_LEFT_OUT },
-    { JSON_FIELD_AS("can_grow", struct catalog_map, can_grow, can_grow_type) },
     { JSON_FIELD_AS("catalog", struct catalog_map, group, catalog_group_type), .is_checked = true,
       .if_empty = JSON_LEFT_OUT, .is_there = has_group },
 };
@@ -197,8 +171,7 @@ static const struct json_type head_type = { JSON_OBJECT_TYPE(struct catalog_map,
 
 /* --- printing --------------------------------------------------------------------------------- */
 
-static enum shoal_err print_collection(struct json_writer *w, const struct catalog_collection *c,
-                                       bool earlier)
+static enum shoal_err print_collection(struct json_writer *w, const struct catalog_collection *c)
 {
     const struct stored_collection stored = {
         .name = slice_from_str(c->name),
@@ -213,11 +186,7 @@ static enum shoal_err print_collection(struct json_writer *w, const struct catal
     };
     json_begin_object(w);
     json_type_write_members(w, &collection_type, &stored);
-    if (earlier) {
-        TRY(settings_member_put_earlier(w, slice_from_str(c->settings), NULL));
-    } else {
-        json_member_raw(w, "settings", slice_from_str(c->settings));
-    }
+    json_member_raw(w, "settings", slice_from_str(c->settings));
     json_end_object(w);
     return w->out->failed;
 }
@@ -227,7 +196,7 @@ static enum shoal_err seal(struct catalog_collection *c)
     SCOPED(buf_release) struct buf text = buf_make(CATALOG_TEXT_MAX);
     struct json_writer w;
     json_writer_init(&w, &text);
-    TRY(print_collection(&w, c, false));
+    TRY(print_collection(&w, c));
     c->text = buf_detach(&text, &c->text_len);
     return SHOAL_OK;
 }
@@ -246,21 +215,11 @@ enum shoal_err catalog_map_seal(struct catalog_map *m)
     return SHOAL_OK;
 }
 
-static bool is_split(const struct catalog_map *m)
-{
-    bool found = false;
-    for (size_t i = 0; i < m->collections_len && !found; i++) {
-        found = catalog_split_concerns(m->collections[i]);
-    }
-    return found;
-}
-
-static void print_head(struct json_writer *w, struct buf *out, const struct catalog_map *m,
-                       uint64_t version)
+static void print_head(struct json_writer *w, struct buf *out, const struct catalog_map *m)
 {
     json_writer_init(w, out);
     json_begin_object(w);
-    json_member_u64(w, "version", version);
+    json_member_u64(w, "version", MAP_FORMAT);
     json_type_write_members(w, &head_type, m);
 }
 
@@ -272,29 +231,16 @@ static void print_tail(struct json_writer *w, const struct catalog_map *m)
 }
 
 /* for_copy: of the catalog; others need not know what was done. */
-static enum shoal_err print_map(const struct catalog_map *m, bool earlier, bool for_copy,
-                                struct buf *out)
+static enum shoal_err print_map(const struct catalog_map *m, bool for_copy, struct buf *out)
 {
     struct json_writer w;
-    const bool has_zones = catalog_zones_in_use(m);
-    earlier = earlier && !has_zones;
-    print_head(&w, out, m,
-               for_copy && m->cluster_version != 0     ? UPGRADED_REST_VERSION
-               : has_zones || catalog_sleep_is_used(m) ? RECORDS_REST_VERSION
-               : for_copy && m->records_len > 0        ? RECORDS_REST_VERSION
-               : is_split(m)                           ? SPLIT_MAP_VERSION
-               : earlier                               ? EARLIER_MAP_VERSION
-                                                       : MAP_VERSION);
+    print_head(&w, out, m);
     json_key(&w, "collections");
     json_begin_array(&w);
     for (size_t i = 0; i < m->collections_len; i++) {
         const struct catalog_collection *c = m->collections[i];
         assert(c->text != NULL);
-        if (earlier) {
-            TRY(print_collection(&w, c, true));
-        } else {
-            json_put_raw(&w, slice_make(c->text, c->text_len));
-        }
+        json_put_raw(&w, slice_make(c->text, c->text_len));
     }
     json_end_array(&w);
     if (m->tenants_len > 0) {
@@ -312,40 +258,20 @@ static enum shoal_err print_map(const struct catalog_map *m, bool earlier, bool 
     return out->failed;
 }
 
-enum shoal_err catalog_map_print(const struct catalog_map *m, bool earlier, struct buf *out)
+enum shoal_err catalog_map_print(const struct catalog_map *m, struct buf *out)
 {
-    return print_map(m, earlier, false, out);
+    return print_map(m, false, out);
 }
 
 enum shoal_err catalog_map_print_state(const struct catalog_map *m, struct buf *out)
 {
-    return print_map(m, false, true, out);
-}
-
-static uint64_t rest_version(const struct catalog_map *m)
-{
-    if (m->cluster_version != 0) {
-        return UPGRADED_REST_VERSION;
-    }
-    if (catalog_zones_in_use(m) || catalog_sleep_is_used(m) || m->records_len > 0) {
-        return RECORDS_REST_VERSION;
-    }
-    if (m->ledger != NULL) {
-        return LEDGER_REST_VERSION;
-    }
-    if (is_split(m)) {
-        return SPLIT_REST_VERSION;
-    }
-    if (m->tenants_len > 0) {
-        return TENANTS_REST_VERSION;
-    }
-    return m->group.cluster == 0 ? REST_VERSION : GROUP_REST_VERSION;
+    return print_map(m, true, out);
 }
 
 enum shoal_err catalog_map_print_rest(const struct catalog_map *m, struct buf *out)
 {
     struct json_writer w;
-    print_head(&w, out, m, rest_version(m));
+    print_head(&w, out, m);
     JSON_ADD(&w, KV_IF(m->tenants_len > 0, KV("tenants_sum", catalog_tenants_sum(m))),
              KV_IF(m->records_len > 0, KV("records_sum", catalog_records_sum(m))),
              KV_IF(m->ledger != NULL, KV("ledger_sum", m->ledger->sum)),
@@ -377,7 +303,7 @@ static enum shoal_err parse_collection(struct json_value v, struct slice text, s
         return SHOAL_ECORRUPT;
     }
     for (size_t i = 0; i < s.shards_len; i++) {
-        catalog_shard_keep_one(&s.shards[i]); /* Earlier versions could let all replicas go. */
+        catalog_migrate_shard(&s.shards[i]);
     }
     if (is_asleep(&s)) {
         memcpy(s.sleep.sha256, s.sha256.data, s.sha256.len);
@@ -450,7 +376,6 @@ static enum shoal_err parse_head(struct json_value root, struct arena *arena,
     }
     head.cluster = has_group(&head) ? head.group.cluster : head.cluster;
     TRY(catalog_map_copy(&head, out));
-    (*out)->can_grow = head.can_grow;
     return catalog_done_parse(root, arena, *out);
 }
 
@@ -488,24 +413,18 @@ enum shoal_err catalog_map_load(struct slice json, catalog_next_fn *next, void *
     if (rc != SHOAL_OK) {
         return rc == SHOAL_EPARSE ? err_prefix(why, SHOAL_ECORRUPT, "the catalog's map") : rc;
     }
-    const uint64_t version = json_u64_or(json_root(doc), "version", 0); /* 0: before versions */
-    const bool is_rest = ((version >= REST_VERSION && version <= SPLIT_REST_VERSION) ||
-                          (version >= LEDGER_REST_VERSION && version <= UPGRADED_REST_VERSION) ||
-                          version == EARLIER_REST_VERSION) &&
-                         next != NULL;
-    if (version != MAP_VERSION && version != SPLIT_MAP_VERSION && version != EARLIER_MAP_VERSION &&
-        version != RECORDS_REST_VERSION && version != UPGRADED_REST_VERSION && !is_rest) {
+    const uint64_t format = json_u64_or(json_root(doc), "version", 0); /* 0: before formats */
+    if (format == 0 || format > MAP_FORMAT) {
         return err_set(why, SHOAL_EUNSUPPORTED,
                        "the catalog's map, format %" PRIu64 ", was written by %s version of the "
                        "program: open it with that one",
-                       version, version > MAP_VERSION ? "a later" : "an earlier");
+                       format, format > MAP_FORMAT ? "a later" : "an earlier");
     }
-    rc = parse_map(json_root(doc), is_rest ? next : NULL, arg, &m, why);
+    rc = parse_map(json_root(doc), catalog_migrate_is_whole(format) ? NULL : next, arg, &m, why);
     if (rc == SHOAL_ECORRUPT && (why == NULL || why->code == SHOAL_OK)) {
         return err_set(why, rc, "the catalog's map is malformed");
     }
     TRY(rc);
-    m->earlier = version == EARLIER_MAP_VERSION;
     *out = TAKE(m);
     return SHOAL_OK;
 }

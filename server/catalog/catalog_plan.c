@@ -6,7 +6,7 @@
 #include "server/catalog/catalog_replicas.h"
 #include "server/catalog/catalog_split.h"
 #include "server/catalog/catalog_zones.h"
-#include "server/catalog/cluster_version.h"
+#include "server/catalog/migrate/catalog_migrate.h"
 #include "server/catalog/refusals.h"
 #include "server/catalog/replica_placement.h"
 
@@ -110,7 +110,7 @@ static bool is_to_turn_back(const struct catalog_map *m, const struct catalog_sh
         goes_forward &= !shard->replicas[i].comes || shard->replicas[i].member > giver;
     }
     return catalog_zones_outside(m, shard) == 0 &&
-           (goes_forward || m->cluster_version < CLUSTER_0_5);
+           (goes_forward || catalog_migrate_has_old_rules(m));
 }
 
 static bool keeps_a_replica(const struct catalog_shard *shard)
@@ -149,7 +149,8 @@ enum shoal_err catalog_plan_apply_cancel(struct catalog_map *m, struct catalog_c
             if (is_to_turn_back(m, &c->shards[s])) {
                 turn_back(&c->shards[s]);
             }
-            /* The shard cannot be passed over: a copy of 0.3.0 refuses here, and all must agree. */
+            /* The shard cannot be passed over: old logs have this refusal, and all copies must
+             * agree. */
             if (!keeps_a_replica(&c->shards[s])) {
                 return err_set(why, SHOAL_EINVAL,
                                "nothing was cancelled: shard %zu of `%s` has lost the replica that "

@@ -13,8 +13,8 @@
 
 /* The steps take the place of those that are left of an earlier plan. SHOAL_EFULL: too many. */
 enum shoal_err catalog_command_plan(struct buf *out, const struct catalog_step *steps, size_t len);
-/* Nothing is planned any more, no node drains or leaves, and moves under way go back. From
- * CLUSTER_0_5 on it is idempotent, and repairs go on. SHOAL_EINVAL: a shard has no replica to go
+/* Nothing is planned any more, no node drains or leaves, and moves under way go back. It is
+ * idempotent, and repairs go on. SHOAL_EINVAL: a shard has no replica to go
  * back to. */
 enum shoal_err catalog_command_cancel(struct buf *out);
 

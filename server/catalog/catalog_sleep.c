@@ -229,12 +229,3 @@ enum shoal_err catalog_sleep_settle(struct catalog_map *m)
     }
     return SHOAL_OK;
 }
-
-bool catalog_sleep_is_used(const struct catalog_map *m)
-{
-    bool is_used = m->discarded_len > 0;
-    for (size_t i = 0; i < m->collections_len && !is_used; i++) {
-        is_used = catalog_sleep_has_begun(&m->collections[i]->sleep);
-    }
-    return is_used;
-}

@@ -35,8 +35,7 @@ enum shoal_err catalog_command_sleep(struct buf *out, struct slice name, uint64_
 enum shoal_err catalog_command_reopen(struct buf *out, struct slice name, uint64_t object);
 enum shoal_err catalog_command_forget(struct buf *out, uint64_t object);
 /* `text` is that of the collection which fell asleep, and `sleep` has the object, the points and
- * the sum. It is refused with SHOAL_EEXISTS if the name is taken. Versions up to 0.3.0 do not know
- * this command. */
+ * the sum. It is refused with SHOAL_EEXISTS if the name is taken. */
 enum shoal_err catalog_command_adopt(struct buf *out, struct slice text,
                                      const struct catalog_sleep *sleep);
 
@@ -56,8 +55,6 @@ SHOAL_MUST_CHECK enum shoal_err catalog_sleep_replace(struct catalog_map *m, str
                                                       const struct catalog_sleep *was);
 /* Ends the waking of the collections that have their replicas. SHOAL_ENOMEM. */
 SHOAL_MUST_CHECK enum shoal_err catalog_sleep_settle(struct catalog_map *m);
-/* Tells whether the map has anything that earlier versions would misread. */
-bool catalog_sleep_is_used(const struct catalog_map *m);
 
 static inline bool catalog_sleep_has_begun(const struct catalog_sleep *s)
 {

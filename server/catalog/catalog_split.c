@@ -134,15 +134,6 @@ bool catalog_split_is_ahead(const struct catalog_map *m, uint64_t shard)
     return is_ahead;
 }
 
-bool catalog_split_concerns(const struct catalog_collection *c)
-{
-    bool concerns = false;
-    for (size_t i = 0; i < c->shards_len && !concerns; i++) {
-        concerns = c->shards[i].slots_end != 0 || c->shards[i].fills != 0;
-    }
-    return concerns;
-}
-
 /* --- commands --------------------------------------------------------------------------------- */
 
 enum shoal_err catalog_command_split(struct buf *out, struct slice collection, uint64_t shard,

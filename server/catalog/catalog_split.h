@@ -57,7 +57,5 @@ catalog_apply_fn catalog_split_fill;
 catalog_apply_fn catalog_split_take_over;
 /* No shard of the collection is to be split any more. */
 void catalog_split_cancel(struct catalog_collection *c);
-/* Whether versions before splits would look for its points in the wrong shards. */
-bool catalog_split_concerns(const struct catalog_collection *c);
 
 #endif

@@ -39,8 +39,7 @@ bool catalog_zones_in_use(const struct catalog_map *m)
 enum shoal_err catalog_zones_refuse(const struct zone_set *zones, struct errbuf *why)
 {
     return err_set(why, SHOAL_EINVAL,
-                   "no node is in the zones [%s] to hold the collection: start one with --zone. "
-                   "Nodes get their zones only when none runs an earlier version",
+                   "no node is in the zones [%s] to hold the collection: start one with --zone",
                    zones->list);
 }
 

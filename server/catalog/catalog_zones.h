@@ -20,8 +20,7 @@ static inline bool catalog_zones_admit(const struct catalog_shard *shard,
 /* Returns how many replicas lie outside their zones. */
 size_t catalog_zones_outside(const struct catalog_map *m, const struct catalog_shard *shard);
 size_t catalog_zones_outside_all(const struct catalog_map *m, const struct catalog_collection *c);
-/* Returns whether a node, a collection or a tenant has a zone. Earlier versions must not read such
- * a map, since they would not keep to it. */
+/* Returns whether a node, a collection or a tenant has a zone. */
 bool catalog_zones_in_use(const struct catalog_map *m);
 
 /* SHOAL_EINVAL: no node that stays is in the zones. */

@@ -4,7 +4,7 @@
 #include "server/catalog/catalog_plan.h"
 #include "server/catalog/catalog_replicas.h"
 #include "server/catalog/catalog_zones.h"
-#include "server/catalog/cluster_version.h"
+#include "server/catalog/migrate/catalog_migrate.h"
 
 #include <assert.h>
 #include <string.h>
@@ -177,7 +177,7 @@ struct catalog_gap {
  * nowhere, and is not waited for. */
 static bool find_gap(const struct catalog_map *m, struct catalog_gap *out)
 {
-    const bool repairs_overtake = m->cluster_version >= CLUSTER_0_5;
+    const bool repairs_overtake = !catalog_migrate_has_old_rules(m);
     bool has_move = false;
     bool has_repair = false;
     *out = (struct catalog_gap){ .urgency = NOTHING };

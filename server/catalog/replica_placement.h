@@ -6,7 +6,7 @@
  *     then      those on nodes that leave, drain, or are outside the collection's zones
  *     then      the steps of a plan (catalog_plan.h)
  *
- * From CLUSTER_0_5 on, a shard that is short of a copy waits only for other repairs, not for moves.
+ * A shard that is short of a copy waits only for other repairs, not for moves.
  *
  * It is a part of the state machine and looks at the map after each command. So it needs no thread,
  * goes on after a restart, and the command that ends one step (catalog_command_settle) begins the

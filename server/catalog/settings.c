@@ -1,8 +1,7 @@
-/* The settings' own form: a JSON object by the tables below. Version 1 is the first. A later one
- * that only has more members need not change the number: what is not known is passed over.
- * An earlier version drops such a member when it changes the collection, unless the name begins
- * with JSON_OTHER. So members that must not get lost have that mark, and the name that the API has.
- */
+/* The settings' own form: a JSON object by the tables below. Each version only has more members
+ * than the one before, so all are read alike. What is not known is passed over, and is dropped when
+ * the collection is changed, unless its name begins with JSON_OTHER. So members that must not get
+ * lost have that mark, and the name that the API has. */
 #include "server/catalog/settings.h"
 
 #include "base/json/json_literal.h"
@@ -15,14 +14,8 @@
 #include <inttypes.h>
 #include <string.h>
 
-#define SETTINGS_VERSION 1u
-/* A gateway that would ignore readers cannot read such settings, and so refuses the collection.
- * The same goes for all else that only the present version can keep to. */
-#define READERS_VERSION 3u
-/* Earlier versions would ignore access rules and marks. */
-#define ACCESS_VERSION 4U
-/* Earlier versions must refuse a collection with zones, which they would not keep to. */
-#define ZONES_VERSION 2u
+/* Raised for a member that a reader must not pass over. */
+#define SETTINGS_VERSION 4u
 /* Members that only the API's form knows are kept as they are. */
 #define OWN_TABLE(s, keys)                  \
     {                                       \
@@ -344,25 +337,6 @@ static const struct json_table collection_table = OWN_TABLE(struct collection_se
 
 /* --- text ------------------------------------------------------------------------------------- */
 
-static bool has_turbo_bytes(const struct codes_settings *codes)
-{
-    return codes != NULL && codes->turbo != NULL && codes->turbo->precision == SETTINGS_TURBO_BITS8;
-}
-
-static unsigned least_version(const struct collection_settings *s)
-{
-    if (s->access.rules.len + s->access.marks.len > 0) {
-        return ACCESS_VERSION;
-    }
-    bool is_new = s->has_readers || has_turbo_bytes(s->codes) ||
-                  (s->limits != NULL && s->limits->needs_tenant);
-    for (size_t i = 0; i < s->vectors.len; i++) {
-        const struct vector_settings *v = s->vectors.list[i].settings;
-        is_new = is_new || v->element > SETTINGS_TURBO4 || has_turbo_bytes(v->codes);
-    }
-    return is_new ? READERS_VERSION : s->zones.len > 0 ? ZONES_VERSION : SETTINGS_VERSION;
-}
-
 static void print_given(struct json_writer *w, const void *settings)
 {
     json_put_record(w, &collection_table, settings);
@@ -371,7 +345,7 @@ static void print_given(struct json_writer *w, const void *settings)
 enum shoal_err settings_print(const struct collection_settings *s, struct buf *out)
 {
     const struct access_settings *a = &s->access;
-    return JSON_BUILD(out, KV("version", least_version(s)),
+    return JSON_BUILD(out, KV("version", SETTINGS_VERSION),
                       KV_IF(s->created_s != 0, KV("created_s", s->created_s)),
                       KV_IF(s->copier != 0, KV("copier", s->copier)),
                       KV_IF(s->has_readers, KV("takes_readers", s->takes_readers)),
@@ -424,7 +398,7 @@ enum shoal_err settings_parse(struct slice text, struct arena *arena,
     *out = (struct collection_settings){ .shards = 0 };
     TRY(catalog_parse_stored(text, &doc, why));
     const uint64_t version = json_u64_or(json_root(doc), "version", 0);
-    if (version > ACCESS_VERSION) {
+    if (version > SETTINGS_VERSION) {
         return err_set(why, SHOAL_EUNSUPPORTED,
                        "settings of version %" PRIu64 " were written by a later version of the "
                        "program: use that one",

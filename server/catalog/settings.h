@@ -264,14 +264,6 @@ enum shoal_err settings_print(const struct collection_settings *s, struct buf *o
 SHOAL_MUST_CHECK enum shoal_err settings_parse(struct slice text, struct arena *arena,
                                                struct collection_settings *out, struct errbuf *why);
 
-/* Versions before the present one kept what the HTTP API was given. They read nothing else, neither
- * from the file nor from another process of their cluster. These are defined where that form is
- * known (server/front/qdrant/settings.c). */
-SHOAL_MUST_CHECK enum shoal_err settings_parse_earlier(struct json_value v, struct arena *arena,
-                                                       struct collection_settings *out,
-                                                       struct errbuf *why);
-void settings_put_earlier(struct json_writer *w, const struct collection_settings *s);
-
 /* --- changes ---------------------------------------------------------------------------------- */
 
 /* Gives `s` the values that `changes` has. Groups of settings are changed member by member, but for

@@ -100,13 +100,7 @@ static enum shoal_err ask_position(void *arg, uint64_t node, uint64_t shard,
     struct directory *d = s->config->directory;
     const struct catalog_node *n = catalog_map_node(s->map, node);
     struct rpc_call call = { &node_position_rpc, &shard, out, .deadline_ns = s->deadline_ns };
-    const enum shoal_err rc = directory_rpc_node(d, n, s->config->node, &call, why);
-    if (rc == SHOAL_EUNSUPPORTED && !directory_is_self(d, n)) {
-        return err_set(why, rc,
-                       "the node at %s is of an earlier version; upgrade it before a recovery",
-                       address_url(directory_address(d, n->url, n->identity).text).text);
-    }
-    return rc;
+    return directory_rpc_node(d, n, s->config->node, &call, why);
 }
 
 enum shoal_err recovery_plan(struct gateway *g, const struct query_context *ctx,

@@ -50,7 +50,7 @@ static enum shoal_err ask_all(struct shard_comparison *c, struct errbuf *why)
     job_each("digest", c->len, ask, c);
     for (size_t i = 0; i < c->len; i++) {
         const struct digest_call *call = &c->calls[i];
-        if (call->rc != SHOAL_OK && call->rc != SHOAL_EUNSUPPORTED) {
+        if (call->rc != SHOAL_OK) {
             return err_set(why, call->rc, "shard %" PRIu64 " on node %s cannot be compared: %s",
                            c->shard, call->on->name, err_why(&call->why, call->rc));
         }

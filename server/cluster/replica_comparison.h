@@ -5,7 +5,7 @@
  * and replicas with another one are told to have themselves replaced.
  *
  * Under a stream of writes the replicas may never be met at one entry. Then only their logs are
- * compared. Nodes of an earlier version are left out in the same way.
+ * compared.
  *
  * Threads: any. It blocks until all points are read. */
 #ifndef SHOAL_SERVER_REPLICA_COMPARISON_H

@@ -3,7 +3,6 @@
 #include "server/catalog/catalog_command.h"
 #include "server/catalog/refusals.h"
 #include "server/collection/resolve.h"
-#include "server/directory/directory_version.h"
 #include "shard/field/schema_change.h"
 
 static enum shoal_err keep_numbers(const struct schema *now, const struct catalog_create *wanted,
@@ -57,9 +56,9 @@ enum shoal_err collection_number_spaces(const struct schema *now, struct catalog
 }
 
 /* The command that gives the collection other settings. */
-static enum shoal_err print_command(struct directory *d, const struct catalog_collection *c,
-                                    bool swaps_standby, const struct collection_settings *settings,
-                                    struct buf *command, struct errbuf *why)
+static enum shoal_err print_command(const struct catalog_collection *c, bool swaps_standby,
+                                    const struct collection_settings *settings, struct buf *command,
+                                    struct errbuf *why)
 {
     struct catalog_create wanted;
     TRY(settings_resolve(settings, &wanted, NULL, why));
@@ -71,7 +70,6 @@ static enum shoal_err print_command(struct directory *d, const struct catalog_co
     wanted.schema.version = swaps_standby ? now.version + 1 : wanted.schema.version;
     SCOPED(buf_release) struct buf text = buf_make(SETTINGS_TEXT_MAX);
     TRY(settings_print(settings, &text));
-    TRY(directory_require_settings(d, c->settings, buf_slice(&text), why));
     const struct catalog_update update = { .name = slice_from_str(c->name),
                                            .revision = c->revision,
                                            .schema = wanted.schema,
@@ -99,7 +97,7 @@ static enum shoal_err propose_once(struct directory *d, const struct catalog_map
     TRY(change(arg, &settings, &arena, why));
     const bool swaps_standby = standby != NULL && settings.standby != NULL &&
                                settings.standby->is_former != was_former;
-    TRY(print_command(d, c, swaps_standby, &settings, &command, why));
+    TRY(print_command(c, swaps_standby, &settings, &command, why));
     return directory_propose(d, buf_slice(&command), deadline_ns, &revision, why);
 }
 

@@ -27,7 +27,7 @@
 #define STEP_MS 50u
 /* For the catalog to take a command. */
 #define PROPOSE_MS 5000u
-/* The upper half of a letter's group is the member that it is for. Earlier versions send 0. */
+/* The upper half of a letter's group is the member that it is for. */
 #define MEMBER_SHIFT 32
 
 struct catalog_seat {
@@ -102,7 +102,7 @@ void catalog_seat_answer(struct catalog_seat *s, struct transport_exchange *x,
     struct buf out;
     while (c != NULL && raft_letters_next(&raw, &letter)) {
         const uint64_t member = letter.group >> MEMBER_SHIFT;
-        if (letter.to == s->address && (member == 0 || member == catalog_member(c))) {
+        if (letter.to == s->address && member == catalog_member(c)) {
             catalog_receive(c, letter.message);
         }
     }
@@ -337,14 +337,12 @@ static void tell_alone(struct catalog_seat *s, const struct catalog_map *m)
 
 static void raise_version(struct catalog_seat *s)
 {
-    struct catalog_map *m = catalog_map_get(s->catalog);
-    if (directory_may_raise_version(s->config.directory, m)) {
-        struct buf command;
-        buf_init(&command, CATALOG_COMMAND_MAX);
-        (void)catalog_command_version(&command, m->epoch);
-        propose(s, &command);
+    struct errbuf why = { 0 };
+    const uint64_t deadline_ns = clock_mono_ns(s->config.clock) + PROPOSE_MS * NS_PER_MS;
+    const enum shoal_err rc = directory_raise_version(s->config.directory, true, deadline_ns, &why);
+    if (rc != SHOAL_OK) { /* The next look tries again, and an older process is logged once. */
+        log_debug("the cluster version could not be raised yet", LOG_ERR(rc, &why));
     }
-    catalog_map_unref(m);
 }
 
 /* What the leader does. True: there is more to do soon. */

@@ -1,6 +1,6 @@
 /* What other processes ask of the catalog. Each process answers with the map it has, and hands on
- * changes, so that one which knows a single address, as earlier versions do, is served there
- * whoever has the catalog. */
+ * changes, so that one which knows a single address is served there whoever
+ * has the catalog. */
 #include "base/json/json_literal.h"
 #include "server/directory/directory_private.h"
 
@@ -12,18 +12,13 @@ void directory__note_asked(struct directory *d)
 
 /* --- watches ---------------------------------------------------------------------------------- */
 
-/* Those that know settings of one form. */
-static void answer_with_map(const struct catalog_map *m, bool earlier,
-                            const struct parked_watch *due, size_t len)
+static void answer_with_map(const struct catalog_map *m, const struct parked_watch *due, size_t len)
 {
     SCOPED(buf_release) struct buf text = buf_make(CATALOG_TEXT_MAX);
+    if (len > 0) {
+        (void)catalog_map_print(m, &text);
+    }
     for (size_t i = 0; i < len; i++) {
-        if (due[i].earlier != earlier) {
-            continue;
-        }
-        if (text.len == 0) {
-            (void)catalog_map_print(m, earlier, &text);
-        }
         SCOPED(buf_release) struct buf reply = buf_make(WIRE_MESSAGE_MAX);
         const struct frame f = { .kind = WIRE_CALL, .trace_id = due[i].trace_id };
         const struct slice json = buf_slice(&text);
@@ -51,8 +46,7 @@ void directory__answer_due(struct directory *d)
     d->watches_len = kept;
     catalog_map_ref(m);
     mutex_unlock(&d->mutex);
-    answer_with_map(m, false, due, due_len);
-    answer_with_map(m, true, due, due_len);
+    answer_with_map(m, due, due_len);
     catalog_map_unref(m);
 }
 
@@ -63,6 +57,7 @@ static enum shoal_err answer_watch(void *directory, struct rpc_call *call, struc
     const struct watch_request *request = call->request;
     const uint64_t half_ms = call->frame->timeout_ms / 2;
     directory__note_asked(d);
+    TRY(directory_check_release(request->release, "a gateway or node", why));
     directory_note_release(d, request->release, "a gateway or node");
     SCOPED_LOCK(&d->mutex);
     if (d->catalog == NULL && d->map->epoch == 0) { /* Whoever asks turns to another process. */
@@ -77,7 +72,6 @@ static enum shoal_err answer_watch(void *directory, struct rpc_call *call, struc
     d->watches[d->watches_len++] = (struct parked_watch){
         .exchange = TAKE(call->exchange),
         .epoch = request->epoch,
-        .earlier = request->settings == 0,
         .trace_id = call->trace_id,
         .until_ns = directory__after_ms(d, half_ms < DIRECTORY_WATCH_MS ? half_ms
                                                                         : DIRECTORY_WATCH_MS),
@@ -92,10 +86,7 @@ static const struct json_key watch_keys[] = {
     { JSON_FIELD("settings", struct watch_request, settings) },
     { JSON_FIELD("release", struct watch_request, release) },
 };
-static const struct json_type watch_type = {
-    JSON_OBJECT_TYPE(struct watch_request, watch_keys),
-    .defaults = &(const struct watch_request){ .release = CLUSTER_0_4 },
-};
+static const struct json_type watch_type = { JSON_OBJECT_TYPE(struct watch_request, watch_keys) };
 const struct rpc directory_watch_rpc = { .name = "catalog.watch",
                                          .request = &watch_type,
                                          .reply = &rpc_verbatim_type,
@@ -179,5 +170,4 @@ static enum shoal_err answer_zone(void *d, struct rpc_call *call, struct errbuf 
 
 const struct rpc directory_zone_rpc = { .name = "catalog.believes_zone",
                                         .reply = &json_bool_type,
-                                        .handler = answer_zone,
-                                        .since = CLUSTER_0_4 };
+                                        .handler = answer_zone };

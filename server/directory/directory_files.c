@@ -74,7 +74,7 @@ enum shoal_err directory_keep_map(struct directory *d, struct errbuf *why)
     }
     SCOPED(catalog_map_unref) struct catalog_map *m = directory_map(d);
     SCOPED(buf_release) struct buf text = buf_make(CATALOG_TEXT_MAX);
-    TRY(catalog_map_print(m, false, &text));
+    TRY(catalog_map_print(m, &text));
     SCOPED_LOCK(&d->file_mutex);
     return disk->write_whole(disk->arg, path, text.data, text.len, why);
 }

@@ -8,7 +8,8 @@
  * So the copies of the catalog find each other after their addresses have changed (address_book.h),
  * a process whose own way to the catalog is cut gets the map from another one, nodes that a
  * recovery has expelled learn of it, and the first of several seeds learns whether it may begin a
- * cluster. Versions before 0.3.0 refuse the call, and are known by that. */
+ * cluster. */
+#include "base/json/json_members.h"
 #include "base/mem.h"
 #include "server/catalog/catalog_group.h"
 #include "server/directory/directory_private.h"
@@ -27,7 +28,8 @@ struct partner {
     struct transport_pending call;
     uint64_t epoch;
     bool is_blank;
-    uint32_t release; /* 0: it has not answered */
+    bool has_answered;
+    uint32_t release; /* 0: it has told none */
 };
 
 static enum shoal_err print_gossip(struct directory *d, struct buf *out)
@@ -57,8 +59,13 @@ static enum shoal_err read_gossip(struct directory *d, struct slice json, struct
     }
     (void)json_get_u64(json_root(doc), "epoch", &from->epoch);
     (void)json_get_bool(json_root(doc), "is_blank", &from->is_blank);
+    from->release = json_u32_or(json_root(doc), "release", 0);
+    from->has_answered = true;
+    if (from->release < CLUSTER_VERSION_FLOOR) {
+        return SHOAL_OK;
+    }
     SCOPED_LOCK(&d->mutex);
-    from->release = directory__merge_releases(d, json_root(doc));
+    directory__merge_releases(d, json_root(doc));
     address_book_merge(&d->book, json_root(doc), clock_mono_ns(d->config.clock));
     directory__merge_notices(d, json_root(doc), clock_mono_ns(d->config.clock));
     return SHOAL_OK;
@@ -68,12 +75,10 @@ static enum shoal_err answer_gossip(void *d, struct rpc_call *call, struct errbu
 {
     SCOPED(buf_release) struct buf text = buf_make(WIRE_MESSAGE_MAX);
     struct partner from = { .epoch = 0 };
-    (void)why;
     directory__note_asked(d);
     TRY(read_gossip(d, *(const struct slice *)call->request, &from));
-    if (from.epoch != 0) { /* 0.4.0 also sends empty objects, which say nothing of the sender. */
-        directory_note_release(d, from.release, "a gateway or node");
-    }
+    TRY(directory_check_release(from.release, "a gateway or node", why));
+    directory_note_release(d, from.release, "a gateway or node");
     TRY(print_gossip(d, &text));
     return rpc_keep_text(call, &text);
 }
@@ -81,8 +86,7 @@ static enum shoal_err answer_gossip(void *d, struct rpc_call *call, struct errbu
 const struct rpc directory_gossip_rpc = { .name = "catalog.gossip",
                                           .request = &rpc_verbatim_type,
                                           .reply = &rpc_verbatim_type,
-                                          .handler = answer_gossip,
-                                          .since = CLUSTER_0_3 };
+                                          .handler = answer_gossip };
 
 /* --- asking ----------------------------------------------------------------------------------- */
 
@@ -132,8 +136,8 @@ static void hear_partner(struct directory *d, struct partner *p)
     directory__hang_up(d, p->line, call.was_answered);
     if (rc == SHOAL_OK) {
         (void)read_gossip(d, json, p); /* An unreadable reply counts as silence. */
-    } else if (rc == SHOAL_EUNSUPPORTED) {
-        p->release = CLUSTER_0_2;
+    } else if (rc == SHOAL_EPROTO) {   /* It does not know the call. */
+        p->has_answered = true;
     }
 }
 
@@ -172,24 +176,26 @@ static void draw_conclusions(struct directory *d, struct partner *partners, size
     }
 }
 
-/* `all` has every partner, so a node that has left the cluster is forgotten. */
+static bool is_older(const struct partner *p)
+{
+    return p->has_answered && p->release < CLUSTER_VERSION_FLOOR;
+}
+
+/* `all` has every partner. `next_node` is from before they were listed. */
 static void note_releases(struct directory *d, const struct partner *all, size_t len,
                           uint64_t next_node)
 {
-    struct member_release members[CATALOG_NODES_MAX + 1];
-    size_t at = 0;
-    mutex_lock(&d->mutex);
-    for (; at < len && !all[at].is_seed; at++) {
-        members[at] = directory__member_release(d, address_node(all[at].address.text));
-        members[at].answers = all[at].release != 0;
-        members[at].release = members[at].answers ? all[at].release : members[at].release;
+    uint32_t least = CLUSTER_VERSION_OWN;
+    const char *older = NULL;
+    for (size_t i = len; i-- > 0;) { /* Nodes come first, and have names. */
+        const struct partner *p = &all[i];
+        least = !p->is_seed && p->release < least ? p->release : least;
+        older = is_older(p) ? p->address.text : older;
     }
-    if (next_node == d->map->next_node) { /* Otherwise the list lacks a node. */
-        memcpy(d->members, members, at * sizeof(*members));
-        d->members_len = at;
-        d->asked_below = next_node;
-    }
-    mutex_unlock(&d->mutex);
+    SCOPED_LOCK(&d->mutex);
+    d->members_release = least;
+    d->asked_below = next_node;
+    directory__note_older(d, older);
 }
 
 void directory__gossip(struct directory *d, size_t turn)
@@ -224,6 +230,9 @@ void directory__gossip(struct directory *d, size_t turn)
     }
     if (turn == GOSSIP_WITH_ALL) {
         note_releases(d, all, all_len, next_node);
+    } else if (is_older(partners)) {
+        SCOPED_LOCK(&d->mutex);
+        directory__note_older(d, partners->address.text);
     }
     draw_conclusions(d, partners, len, turn == GOSSIP_WITH_ALL);
 }

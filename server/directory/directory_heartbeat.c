@@ -50,10 +50,6 @@ enum shoal_err directory_confirm(struct directory *d, uint64_t deadline_ns, stru
     enum shoal_err rc = atomic_load(&d->is_sole)
                             ? SHOAL_OK
                             : directory__change(d, DIRECTORY_READ, deadline_ns, &answer, why);
-    if (rc == SHOAL_EPROTO) { /* A leader of an earlier version has answered, as well as it can. */
-        err_clear(why);
-        rc = SHOAL_OK;
-    }
     if (rc == SHOAL_OK && answer.epoch > 0) {
         rc = directory_wait(d, answer.epoch - 1, deadline_ns);
     }

@@ -91,7 +91,7 @@ void directory__merge_notices(struct directory *d, struct json_value gossip, uin
             n->heard_ns = heard_ns;
             directory__merge_vitals(d, v, now_ns, &n->vitals);
             (void)slice_put(n->text, sizeof(n->text), 0, json_string_or(v, "text", ""));
-            struct slice problems; /* Version 0.4.0 relays a notice without them. */
+            struct slice problems;
             if (json_get_string(v, "problems", &problems)) {
                 (void)slice_put(n->problems, sizeof(n->problems), 0, problems);
             }

@@ -1,6 +1,6 @@
 /* Notices: each process may post one short text, which gossip carries to all others. A notice tells
  * what is true of its process only while that runs, so it is not written down, and it expires soon
- * after its process was last heard. Versions up to 0.3.0 neither post nor carry notices.
+ * after its process was last heard.
  *
  * Threads: any. No call blocks. */
 #ifndef SHOAL_SERVER_DIRECTORY_DIRECTORY_NOTICES_H

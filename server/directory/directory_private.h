@@ -28,7 +28,7 @@
 /* The request of directory_watch_rpc. */
 struct watch_request {
     uint64_t epoch;    /* of the asker's map */
-    uint64_t settings; /* 0: it knows only settings of the earlier form */
+    uint64_t settings; /* 1, or a process of 0.6.0 answers with settings of the form of 0.1.0 */
     uint32_t release;
 };
 #define WATCH_REQUEST(epoch) ((struct watch_request){ (epoch), 1, CLUSTER_VERSION_OWN })
@@ -36,7 +36,6 @@ struct watch_request {
 struct parked_watch {
     struct transport_exchange *exchange;
     uint64_t epoch;
-    bool earlier; /* it knows only settings of the earlier form */
     uint64_t trace_id;
     uint64_t until_ns;
 };
@@ -57,13 +56,6 @@ struct directory_answer {
     uint64_t epoch; /* of the map that shows it */
     size_t grants_len;
     struct ledger_grant grants[LEDGER_ASKS_MAX]; /* of directory_lend */
-};
-
-/* What a node, or another process with a copy of the catalog, has last told in gossip. */
-struct member_release {
-    uint64_t process; /* the number of its identity */
-    uint32_t release; /* 0: it has never answered */
-    bool answers;     /* It did so when it was last asked. */
 };
 
 struct directory_self { /* of vitals.c; only the last three need the mutex */
@@ -102,10 +94,11 @@ struct directory {
     struct address_book book;
     bool announces;
     bool seeds_are_blank;
-    bool was_asked;       /* by another process */
-    uint64_t asked_below; /* It has gossiped with all nodes whose ids are lower. */
-    struct member_release members[CATALOG_NODES_MAX + 1];
-    size_t members_len;
+    bool was_asked; /* by another process */
+    /* What the last gossip with all has shown: */
+    uint64_t asked_below;     /* It has included all nodes whose ids are lower. */
+    uint32_t members_release; /* the least of nodes and copies of the catalog; 0: one was silent */
+    char older[CATALOG_NAME_MAX + ADDRESS_MAX + 16]; /* a process below the floor; empty: none */
     struct {
         uint64_t until_ns;
         char who[CATALOG_NAME_MAX + 1];
@@ -181,9 +174,9 @@ void directory__report_job(void *directory, const struct job *job, enum shoal_er
 
 /* directory_version.c; the mutex is held: */
 void directory__print_releases(struct directory *d, uint64_t now_ns, struct json_writer *w);
-/* Returns the sender's release. */
-uint32_t directory__merge_releases(struct directory *d, struct json_value gossip);
-struct member_release directory__member_release(const struct directory *d, uint64_t process);
+void directory__merge_releases(struct directory *d, struct json_value gossip);
+/* Notes who has answered with a release below the floor. NULL: nobody has. */
+void directory__note_older(struct directory *d, const char *address);
 
 /* directory_heartbeat.c: */
 void directory__run_heartbeat(void *arg);
@@ -229,5 +222,8 @@ enum shoal_err directory__append(struct directory *d, struct slice command, uint
 /* directory_propose without the wait for the map. */
 enum shoal_err directory__change(struct directory *d, struct slice command, uint64_t deadline_ns,
                                  struct directory_answer *out, struct errbuf *why);
+/* directory_propose under whatever version the catalog has. */
+enum shoal_err directory__commit(struct directory *d, struct slice command, uint64_t deadline_ns,
+                                 uint64_t *value, struct errbuf *why);
 
 #endif

@@ -43,8 +43,6 @@ static enum shoal_err do_here(struct directory *d, struct catalog *c, struct sli
     if (directory__is_lend(command)) {
         return directory__lend(d, c, command, deadline_ns, out, why);
     }
-    SCOPED(catalog_map_unref) struct catalog_map *m = catalog_map_get(c);
-    TRY(catalog_command_admit(m, command, why));
     return catalog_propose(c, command, deadline_ns, &out->value, why);
 }
 
@@ -74,9 +72,7 @@ static char *copy_url(struct directory *d)
     return d->route.len == 0 ? NULL : mem_strdup(d->route.urls[d->route.at]);
 }
 
-/* In the form that the catalog knows. */
-static enum shoal_err change_single(struct directory *d, const struct catalog_map *m,
-                                    struct slice command, uint64_t deadline_ns,
+static enum shoal_err change_single(struct directory *d, struct slice command, uint64_t deadline_ns,
                                     struct directory_answer *out, struct errbuf *why)
 {
     const enum shoal_err rc = directory__append(d, command, deadline_ns, out, why);
@@ -87,11 +83,6 @@ static enum shoal_err change_single(struct directory *d, const struct catalog_ma
     SCOPED(mem_free) char *url = copy_url(d);
     if (url == NULL) {
         return err_set(why, SHOAL_EUNAVAILABLE, "this process knows of no catalog");
-    }
-    SCOPED(buf_release) struct buf earlier = buf_make(CATALOG_COMMAND_MAX);
-    if (m->earlier) {
-        TRY(catalog_command_earlier(command, &earlier, why));
-        command = buf_slice(&earlier);
     }
     struct rpc_call call = { &directory_propose_rpc, &command, out, .deadline_ns = deadline_ns };
     return directory_rpc(d, url, &call, why);
@@ -218,7 +209,7 @@ enum shoal_err directory__change(struct directory *d, struct slice command, uint
 {
     SCOPED(catalog_map_unref) struct catalog_map *m = directory_map(d);
     if (m->group.cluster == 0) {
-        return change_single(d, m, command, deadline_ns, out, why);
+        return change_single(d, command, deadline_ns, out, why);
     }
     if (is_read(command)) {
         return change_group(d, command, deadline_ns, out, why);
@@ -228,7 +219,7 @@ enum shoal_err directory__change(struct directory *d, struct slice command, uint
     return change_group(d, buf_slice(&numbered), deadline_ns, out, why);
 }
 
-enum shoal_err directory_propose(struct directory *d, struct slice command, uint64_t deadline_ns,
+enum shoal_err directory__commit(struct directory *d, struct slice command, uint64_t deadline_ns,
                                  uint64_t *value, struct errbuf *why)
 {
     const uint64_t asked_ns = clock_mono_ns(d->config.clock);
@@ -245,6 +236,21 @@ enum shoal_err directory_propose(struct directory *d, struct slice command, uint
     }
     directory__note_current(d, asked_ns);
     return SHOAL_OK;
+}
+
+/* The version comes first, so that the command is applied by the rules of this release. On a full
+ * disk the command is tried without, since it may be the one that makes room. */
+enum shoal_err directory_propose(struct directory *d, struct slice command, uint64_t deadline_ns,
+                                 uint64_t *value, struct errbuf *why)
+{
+    *value = 0;
+    const enum shoal_err rc = directory_raise_version(d, atomic_load(&d->is_sole), deadline_ns,
+                                                      why);
+    if (rc != SHOAL_OK && rc != SHOAL_EFULL) {
+        return rc;
+    }
+    err_clear(why);
+    return directory__commit(d, command, deadline_ns, value, why);
 }
 
 enum shoal_err directory_propose_printed(struct directory *d, struct buf *command,

@@ -3,13 +3,17 @@
 #include "base/json/json_literal.h"
 #include "base/json/json_members.h"
 #include "base/log.h"
-#include "server/catalog/settings_member.h"
+#include "server/catalog/catalog_command.h"
 #include "server/directory/directory_private.h"
 
 #include <assert.h>
+#include <stdio.h>
+#include <string.h>
 
 /* A gateway of any release renews its watch twice in this time. */
 #define REMEMBER_MS (UINT64_C(2) * DIRECTORY_WATCH_MS)
+/* Each try can lose to another change of the catalog. */
+#define RAISE_TRIES_MAX 8
 
 /* --- what is heard ---------------------------------------------------------------------------- */
 
@@ -17,27 +21,60 @@ static void remember(struct directory *d, uint32_t release, struct slice who, ui
 {
     assert(mutex_is_held(&d->mutex));
     const uint64_t until_ns = directory__after_ms(d, ms);
-    if (release >= CLUSTER_0_3 && release < CLUSTER_VERSION_OWN &&
+    if (release >= CLUSTER_VERSION_FLOOR && release < CLUSTER_VERSION_OWN &&
         until_ns > d->earlier[release].until_ns) {
         d->earlier[release].until_ns = until_ns;
         (void)slice_put(d->earlier[release].who, sizeof(d->earlier[release].who), 0, who);
     }
 }
 
+static enum shoal_err refuse_older(const char *who, struct errbuf *why)
+{
+    return err_set(why, SHOAL_EVALIDATION,
+                   "%s runs a release before 0.%u.0, which cannot work beside 0.%u.0; stop all "
+                   "such processes, and start them with the new release",
+                   who, CLUSTER_VERSION_FLOOR, CLUSTER_VERSION_OWN);
+}
+
+enum shoal_err directory_check_release(uint32_t release, const char *who, struct errbuf *why)
+{
+    return release >= CLUSTER_VERSION_FLOOR ? SHOAL_OK : refuse_older(who, why);
+}
+
 void directory_note_release(struct directory *d, uint32_t release, const char *who)
 {
-    mutex_lock(&d->mutex);
+    SCOPED_LOCK(&d->mutex);
     remember(d, release, slice_from_str(who), REMEMBER_MS);
-    mutex_unlock(&d->mutex);
+}
+
+void directory__note_older(struct directory *d, const char *address)
+{
+    assert(mutex_is_held(&d->mutex));
+    char who[sizeof(d->older)] = "";
+    if (address != NULL) {
+        (void)snprintf(who, sizeof(who), "the process at %s", address_url(address).text);
+        for (size_t i = 0; i < d->map->nodes_len; i++) {
+            const struct catalog_node *n = &d->map->nodes[i];
+            if (identity_number(n->identity) == address_node(address)) {
+                (void)snprintf(who, sizeof(who), "node %s at %s", n->name,
+                               address_url(address).text);
+            }
+        }
+    }
+    if (who[0] != '\0' && strcmp(who, d->older) != 0) {
+        struct errbuf why = { 0 };
+        const enum shoal_err rc = refuse_older(who, &why);
+        log_error("a process is refused", LOG_ERR(rc, &why));
+    }
+    memcpy(d->older, who, sizeof(who));
 }
 
 void directory__print_releases(struct directory *d, uint64_t now_ns, struct json_writer *w)
 {
     json_member_u64(w, "release", CLUSTER_VERSION_OWN);
-    json_member_u64(w, "level", 3); /* 0.4.0 recognises its own features by this. */
     json_key(w, "earlier");
     json_begin_array(w);
-    for (uint32_t release = 0; release < CLUSTER_VERSION_OWN; release++) {
+    for (uint32_t release = CLUSTER_VERSION_FLOOR; release < CLUSTER_VERSION_OWN; release++) {
         if (now_ns < d->earlier[release].until_ns) {
             JSON_PUT(w, KV("release", release), KV("who", d->earlier[release].who),
                      KV("left_ms", (d->earlier[release].until_ns - now_ns) / NS_PER_MS));
@@ -46,7 +83,7 @@ void directory__print_releases(struct directory *d, uint64_t now_ns, struct json
     json_end_array(w);
 }
 
-uint32_t directory__merge_releases(struct directory *d, struct json_value gossip)
+void directory__merge_releases(struct directory *d, struct json_value gossip)
 {
     struct json_value v;
     if (json_get(gossip, "earlier", &v) && json_kind(v) == JSON_ARRAY) {
@@ -57,19 +94,6 @@ uint32_t directory__merge_releases(struct directory *d, struct json_value gossip
                      (left_ms < REMEMBER_MS ? left_ms : REMEMBER_MS) / 10 * 9);
         }
     }
-    return json_u32_or(gossip, "release",
-                       json_get(gossip, "level", &v) ? CLUSTER_0_4 : CLUSTER_0_3);
-}
-
-struct member_release directory__member_release(const struct directory *d, uint64_t process)
-{
-    assert(mutex_is_held(&d->mutex));
-    for (size_t i = 0; i < d->members_len; i++) {
-        if (d->members[i].process == process) {
-            return d->members[i];
-        }
-    }
-    return (struct member_release){ .process = process };
 }
 
 /* --- what follows from it --------------------------------------------------------------------- */
@@ -77,128 +101,104 @@ struct member_release directory__member_release(const struct directory *d, uint6
 /* The oldest process. Its texts are valid while the mutex is held. */
 struct oldest {
     uint32_t release;
-    const char *role, *name, *state;
+    const char *name, *state;
 };
 
-/* A member that was never heard is assumed to be what 0.4.0 assumes, so that gateways of both
- * releases choose the same ids for writes and documents. */
-static void count_member(const struct directory *d, const struct catalog_node *n, struct oldest *o)
-{
-    const uint32_t told = directory__member_release(d, identity_number(n->identity)).release;
-    const uint32_t assumed = n->is_lost ? CLUSTER_0_4 : CLUSTER_0_3;
-    const uint32_t release = told != 0 ? told : assumed;
-    if (release < o->release && !directory_is_self(d, n)) {
-        *o = (struct oldest){ release, "node ", n->name,
-                              told != 0 ? "runs an earlier version"
-                                        : "does not answer, and may run an earlier version" };
-    }
-}
-
-/* `recorded` is the catalog's version, which stands for all members. With 0, each counts. */
-static struct oldest find_oldest(const struct directory *d, uint32_t recorded)
+/* `of_nodes` is the release that all nodes have. */
+static struct oldest find_oldest(const struct directory *d, uint32_t of_nodes)
 {
     assert(mutex_is_held(&d->mutex));
-    const struct catalog_map *m = d->map;
-    const struct catalog_node home = { .identity = m->group.home_identity,
-                                       .name = m->group.home_url };
-    struct oldest o = { .release = recorded != 0 ? recorded : CLUSTER_VERSION_OWN,
-                        .role = "",
-                        .name = "the cluster",
-                        .state = "is still being upgraded" };
-    for (size_t i = 0; i < m->nodes_len && recorded == 0; i++) {
-        count_member(d, &m->nodes[i], &o);
-    }
-    if (recorded == 0 && catalog_shard_on(&m->group.seats, 0) != NULL) {
-        count_member(d, &home, &o);
-    }
     const uint64_t now_ns = clock_mono_ns(d->config.clock);
-    for (uint32_t release = 0; release < o.release && release < CLUSTER_VERSION_OWN; release++) {
+    uint32_t release = CLUSTER_VERSION_FLOOR;
+    for (; release < of_nodes && release < CLUSTER_VERSION_OWN; release++) {
         if (now_ns < d->earlier[release].until_ns) {
-            o = (struct oldest){ release, "", d->earlier[release].who,
-                                 "has run an earlier version within the last 20 s" };
+            return (struct oldest){ release, d->earlier[release].who,
+                                    "has run an earlier version within the last 20 s" };
         }
     }
-    return o;
-}
-
-/* Takes the mutex, after asking all members if one has joined since that was last done. */
-static void lock_after_meeting(struct directory *d)
-{
-    mutex_lock(&d->mutex);
-    for (size_t i = 0; i < CATALOG_NODES_MAX && d->map->cluster_version == 0 &&
-                       d->asked_below < d->map->next_node;
-         i++) {
-        mutex_unlock(&d->mutex);
-        directory_gossip(d);
-        mutex_lock(&d->mutex);
-    }
+    return (struct oldest){ release, "the cluster", "is still being upgraded" };
 }
 
 uint32_t directory_version(struct directory *d)
 {
-    lock_after_meeting(d);
-    const uint32_t version = find_oldest(d, d->map->cluster_version).release;
-    mutex_unlock(&d->mutex);
-    return version;
+    SCOPED_LOCK(&d->mutex);
+    return find_oldest(d, d->map->cluster_version).release;
 }
 
 enum shoal_err directory_require(struct directory *d, uint32_t version, const char *what,
                                  struct errbuf *why)
 {
-    enum shoal_err rc = SHOAL_OK;
-    if (directory_version(d) < version) {
-        directory_gossip(d); /* The last node may have come back just now. */
-    }
-    lock_after_meeting(d);
+    SCOPED_LOCK(&d->mutex);
     const struct oldest o = find_oldest(d, d->map->cluster_version);
-    if (o.release < version) {
-        rc = err_set_about(why, ERR_ABOUT_REQUEST, SHOAL_EUNAVAILABLE,
-                           "%s: upgrade all processes to 0.%u.0 or later first; %s%s %s", what,
-                           version, o.role, o.name, o.state);
-    }
-    mutex_unlock(&d->mutex);
-    return rc;
-}
-
-enum shoal_err directory_require_settings(struct directory *d, const char *was,
-                                          struct slice settings, struct errbuf *why)
-{
-    uint64_t before = 1;
-    uint64_t format = 0;
-    if (settings_member_version(settings, &format) != SHOAL_OK ||
-        (was != NULL && settings_member_version(slice_from_str(was), &before) != SHOAL_OK)) {
-        return SHOAL_ENOMEM;
-    }
-    /* Format 2 came with 0.3.0, and each later one with the next release. */
-    return format <= before
+    return o.release >= version
                ? SHOAL_OK
-               : directory_require(d, CLUSTER_0_3 + (uint32_t)format - 2, "these settings", why);
+               : err_set_about(why, ERR_ABOUT_REQUEST, SHOAL_EUNAVAILABLE,
+                               "%s: upgrade all processes to 0.%u.0 or later first; %s %s", what,
+                               version, o.name, o.state);
 }
 
-/* A node may have been downgraded since its last answer, so all are asked again. */
-bool directory_may_raise_version(struct directory *d, const struct catalog_map *m)
+/* --- raising it ------------------------------------------------------------------------------- */
+
+/* Returns whether the last gossip with all has shown only this release, and left out no node. */
+static bool are_all_upgraded(const struct directory *d)
 {
-    const bool is_alone = m->nodes_len == 0 ||
-                          (m->nodes_len == 1 && directory_is_self(d, &m->nodes[0]));
-    if (is_alone || m->cluster_version >= CLUSTER_VERSION_OWN) {
-        return false;
+    assert(mutex_is_held(&d->mutex));
+    return d->members_release >= CLUSTER_VERSION_OWN && d->asked_below == d->map->next_node &&
+           find_oldest(d, CLUSTER_VERSION_OWN).release == CLUSTER_VERSION_OWN;
+}
+
+static bool may_be_due(struct directory *d, bool leads)
+{
+    SCOPED_LOCK(&d->mutex);
+    const uint32_t recorded = d->map->cluster_version;
+    return recorded < CLUSTER_VERSION_FLOOR ||
+           (recorded < CLUSTER_VERSION_OWN && leads && are_all_upgraded(d));
+}
+
+/* Prints nothing if no change is due. */
+static enum shoal_err print_raise(struct directory *d, bool leads, struct buf *command,
+                                  uint32_t *version, struct errbuf *why)
+{
+    SCOPED_LOCK(&d->mutex);
+    const struct catalog_map *m = d->map;
+    *version = leads && are_all_upgraded(d) ? CLUSTER_VERSION_OWN : CLUSTER_VERSION_FLOOR;
+    if (*version <= m->cluster_version) {
+        return SHOAL_OK;
     }
-    lock_after_meeting(d);
-    const uint32_t heard = find_oldest(d, 0).release;
-    mutex_unlock(&d->mutex);
-    if (heard < CLUSTER_VERSION_OWN) {
-        return false;
+    if (m->cluster_version < CLUSTER_VERSION_FLOOR && d->older[0] != '\0') {
+        return refuse_older(d->older, why);
     }
-    directory_gossip(d);
-    mutex_lock(&d->mutex);
-    bool may = d->map->epoch == m->epoch && find_oldest(d, 0).release == CLUSTER_VERSION_OWN;
-    for (size_t i = 0; i < m->nodes_len && may; i++) {
-        may = directory_is_self(d, &m->nodes[i]) ||
-              directory__member_release(d, identity_number(m->nodes[i].identity)).answers;
+    return catalog_command_version(command, *version, m->epoch);
+}
+
+/* A process may have been downgraded since its last answer, so all are asked again. */
+static enum shoal_err raise_once(struct directory *d, bool leads, uint64_t deadline_ns,
+                                 struct errbuf *why)
+{
+    SCOPED(buf_release) struct buf command = buf_make(CATALOG_COMMAND_MAX);
+    uint32_t version = 0;
+    uint64_t value = 0;
+    const enum shoal_err confirmed = directory_confirm(d, deadline_ns, why);
+    if (confirmed == SHOAL_OK && !may_be_due(d, leads)) {
+        return SHOAL_OK;
     }
-    mutex_unlock(&d->mutex);
-    if (may) {
-        log_info("all processes run this release; the catalog raises the cluster version");
+    directory_gossip(d); /* An older process may be the reason why there is no confirmation. */
+    TRY(print_raise(d, leads, &command, &version, why));
+    if (confirmed != SHOAL_OK || command.len == 0) {
+        return confirmed;
     }
-    return may;
+    TRY(directory__commit(d, buf_slice(&command), deadline_ns, &value, why));
+    log_info("the catalog raises the cluster version", LOG_U64("minor", version));
+    return SHOAL_OK;
+}
+
+enum shoal_err directory_raise_version(struct directory *d, bool leads, uint64_t deadline_ns,
+                                       struct errbuf *why)
+{
+    enum shoal_err rc = may_be_due(d, leads) ? SHOAL_ECONFLICT : SHOAL_OK;
+    for (int i = 0; i < RAISE_TRIES_MAX && rc == SHOAL_ECONFLICT; i++) {
+        err_clear(why);
+        rc = raise_once(d, leads, deadline_ns, why);
+    }
+    return rc;
 }

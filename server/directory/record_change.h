@@ -1,8 +1,7 @@
 /* Record change: sets and deletes the catalog's records (server/catalog/catalog_records.h).
  *
  * `revision` is the one that the caller has read, 0 if there was no record, or RECORD_ANY. Both
- * calls return what catalog_command_record and directory_propose do, and SHOAL_EUNSUPPORTED while
- * the cluster has processes of a version without records.
+ * calls return what catalog_command_record and directory_propose do.
  *
  * Threads: any. The calls block until the map here shows the change. */
 #ifndef SHOAL_SERVER_DIRECTORY_RECORD_CHANGE_H

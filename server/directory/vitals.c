@@ -67,7 +67,7 @@ static int64_t read_clock(struct json_value v, const char *key, uint64_t now_ns,
     return ms < TIME_MS_MAX ? (int64_t)(ms - (now_ns / NS_PER_MS)) : fallback;
 }
 
-/* An earlier release relays a notice without vitals, and then the last ones stay. */
+/* If a notice has no vitals, the last ones stay. */
 void directory__merge_vitals(struct directory *d, struct json_value v, uint64_t now_ns,
                              struct vitals *out)
 {
@@ -86,7 +86,7 @@ void directory__merge_vitals(struct directory *d, struct json_value v, uint64_t 
 
 /* --- questions -------------------------------------------------------------------------------- */
 
-/* The voters are the nodes, except those of earlier releases and the lost ones. */
+/* The voters are the nodes, except the lost ones. */
 static struct time_rule judge_time(struct directory *d, int64_t own)
 {
     int64_t clocks[CATALOG_NODES_MAX] = { own };
@@ -97,11 +97,10 @@ static struct time_rule judge_time(struct directory *d, int64_t own)
     for (size_t i = 0; i < d->map->nodes_len; i++) {
         const struct catalog_node *n = &d->map->nodes[i];
         const struct notice *told = directory__find_notice(d, identity_number(n->identity));
-        const uint32_t release = directory__member_release(d, identity_number(n->identity)).release;
         if (directory_is_self(d, n) || (told != NULL && told->vitals.clock != 0)) {
             clocks[len++] = told == NULL ? own : told->vitals.clock;
         } else {
-            silent += told == NULL && !n->is_lost && (release == 0 || release >= CLUSTER_0_4);
+            silent += told == NULL && !n->is_lost;
         }
     }
     len += len + silent == 0 && d->map->epoch > 0; /* Without voters its own clock counts. */

@@ -1,5 +1,5 @@
 /* Vitals: once a second a process judges its disk and its clock (vitals_rule.h) beside those of the
- * others, which come with their notices, and reports what is wrong. Earlier releases tell none.
+ * others, which come with their notices, and reports what is wrong.
  *
  * A sick process hands over every lead and gets no new shards. It stays a voter, since a majority
  * may need it.

@@ -9,11 +9,9 @@
 #include "server/catalog/refusals.h"
 #include "server/catalog/settings.h"
 #include "server/collection/strict_mode.h"
-#include "server/directory/directory_version.h"
 #include "server/directory/vitals.h"
 #include "server/gateway/collection_readers.h"
 #include "server/gateway/gateway_sleep.h"
-#include "shard/filter/filter_audit.h"
 
 #include <assert.h>
 #include <inttypes.h>
@@ -162,63 +160,6 @@ static enum shoal_err enable_readers(void *arg, const char *name, bool joint, st
     return collection_enable_readers(cache->config, c, joint, why);
 }
 
-static enum shoal_err check_index(struct directory *d, struct slice definition, struct arena *arena,
-                                  struct errbuf *why)
-{
-    struct field f;
-    const enum shoal_err rc = field_define_json(definition, true, arena, &f, why);
-    return rc == SHOAL_OK &&
-                   (f.nested_steps > 0 || f.text.has_variants || f.text.tokenizer == TEXT_CODE)
-               ? directory_require(d, CLUSTER_0_4,
-                                   "an index with `nested`, `variants` or the tokenizer `code`",
-                                   why)
-               : rc;
-}
-
-static enum shoal_err check_is_empty(struct directory *d, const struct collection *c,
-                                     const struct query_context *ctx, struct errbuf *why)
-{
-    struct query_info info;
-    struct field f;
-    enum shoal_err rc = query_info(c, ctx, &info, why);
-    for (size_t i = 0; rc == SHOAL_OK && i < info.fields_len; i++) {
-        rc = field_define(info.fields[i].name, info.fields[i].schema, ctx->arena, &f, why);
-        if (rc == SHOAL_OK && f.nested_steps > 0) {
-            return directory_require(d, CLUSTER_0_4,
-                                     "a write by `is_empty` beside an index with `nested`", why);
-        }
-    }
-    return rc;
-}
-
-/* Refuses a write that the replicas of a mixed cluster would apply differently. It asks the shards
- * only while the cluster version is below 0.4.0. Errors are those of directory_require, query_info
- * and field_define. */
-static enum shoal_err admit(void *arg, const struct collection *c, const struct query_context *ctx,
-                            const struct op *op, struct errbuf *why)
-{
-    const struct collection_cache *cache = arg;
-    struct directory *d = cache->config->directory;
-    if (op->kind != OP_CREATE_INDEX && op->filter == NULL) {
-        return SHOAL_OK;
-    }
-    struct filter_size uses;
-    filter_measure(op->filter, &uses);
-    if (uses.has_path_rules) {
-        return directory_require(d, CLUSTER_0_5, "a write by `path_rules`", why);
-    }
-    if (directory_version(d) >= CLUSTER_0_4) {
-        return SHOAL_OK;
-    }
-    if (op->kind == OP_CREATE_INDEX) {
-        return check_index(d, op->payloads[0], ctx->arena, why);
-    }
-    if (uses.has_glob) {
-        return directory_require(d, CLUSTER_0_4, "a write by `glob`", why);
-    }
-    return uses.has_empty_in_array ? check_is_empty(d, c, ctx, why) : SHOAL_OK;
-}
-
 static void set_embedders(const struct collection_settings *s, struct collection_config *config)
 {
     config->embedder = s->embedder;
@@ -275,10 +216,7 @@ static enum shoal_err make_collection(struct collection_cache *cache, const stru
         .shards = shards,
         .helpers = cache->config->helpers,
         .keyed = c->keyed,
-        .source = { .renew = renew,
-                    .enable_readers = enable_readers,
-                    .admit = admit,
-                    .arg = cache },
+        .source = { .renew = renew, .enable_readers = enable_readers, .arg = cache },
         .rules = rules,
         .free_rules = free_rules,
     };

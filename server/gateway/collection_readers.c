@@ -1,7 +1,6 @@
 #include "server/gateway/collection_readers.h"
 
 #include "query/readers.h"
-#include "server/directory/directory_version.h"
 
 #define ENABLE_MS 120000
 #define SCRATCH_BYTES_MAX (16U << 20)
@@ -45,9 +44,6 @@ enum shoal_err collection_enable_readers(const struct gateway_config *g, const s
     if (c->takes_readers) {
         return joint ? collection_change(g->directory, name, set_flags, &flags, deadline_ns, why)
                      : SHOAL_OK;
-    }
-    if (directory_require(g->directory, CLUSTER_0_4, "readers", why) != SHOAL_OK) {
-        return SHOAL_EUNAVAILABLE;
     }
     TRY(create_index(c, g->clock, deadline_ns, why));
     TRY(collection_change(g->directory, name, set_flags, &flags, deadline_ns, why));

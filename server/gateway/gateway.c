@@ -11,7 +11,6 @@
 #include "server/collection/collection_indexes.h"
 #include "server/collection/collection_keys.h"
 #include "server/collection/resolve.h"
-#include "server/directory/directory_version.h"
 #include "server/directory/vitals.h"
 #include "server/gateway/collection_cache.h"
 #include "server/gateway/gateway_config.h"
@@ -46,8 +45,7 @@ enum shoal_err gateway_check_zones(struct gateway *g, const struct zone_set *zon
                          zones->list, own[0] == '\0' ? "no zone" : "the zone ", own);
 }
 
-/* Checks the zones of a collection that is to be made. A catalog of an earlier version would not.
- */
+/* Checks the zones of a collection that is to be made. */
 static enum shoal_err check_new_zones(struct gateway *g, struct slice list, struct errbuf *why)
 {
     const struct zone_set zones = zone_set_parse(list);
@@ -235,7 +233,6 @@ static enum shoal_err propose_create(struct gateway *g, struct slice name,
     struct collection_settings dated = *settings;
     dated.created_s = directory_time_s(g->config.directory, TIME_TO_STAMP);
     TRY(settings_print(&dated, &text));
-    TRY(directory_require_settings(g->config.directory, NULL, buf_slice(&text), why));
     create.name = name;
     create.settings = buf_slice(&text);
     TRY(catalog_command_create(&command, &create));
@@ -278,9 +275,6 @@ enum shoal_err gateway_propose_collection(struct gateway *g, struct slice name,
     uint64_t epoch = 0;
     const bool was_known = has_collection(g, name, &epoch);
     enum shoal_err rc = was_known ? SHOAL_OK : gateway_await_fences(g, name, deadline_ns, why);
-    if (rc == SHOAL_OK && !was_known) {
-        rc = gateway_enable_fences(g->config.directory, deadline_ns, why);
-    }
     rc = rc == SHOAL_OK ? propose_create(g, name, settings, deadline_ns, first_shard, why) : rc;
     /* The map here may not have shown a drop before. */
     rc = rc == SHOAL_OK ? gateway_await_fences(g, name, deadline_ns, why) : rc;
@@ -341,10 +335,8 @@ enum shoal_err gateway_add_key(struct gateway *g, const struct catalog_key *key,
 enum shoal_err gateway_drop_key(struct gateway *g, const struct catalog_key *key,
                                 uint64_t deadline_ns, struct errbuf *why)
 {
-    enum shoal_err rc = gateway_check_drop(g, key->collection, why);
-    rc = rc == SHOAL_OK ? collection_change_key(g->config.directory, key, false, deadline_ns, why)
-                        : rc;
-    return rc == SHOAL_OK ? gateway_await_fences(g, key->collection, deadline_ns, why) : rc;
+    TRY(collection_change_key(g->config.directory, key, false, deadline_ns, why));
+    return gateway_await_fences(g, key->collection, deadline_ns, why);
 }
 
 /* Asks all nodes but this process at once, and blocks for up to PING_MS. `links` may be NULL. */
@@ -403,8 +395,7 @@ enum shoal_err gateway_change_tenant(struct gateway *g, struct slice name, tenan
 enum shoal_err gateway_delete_collection(struct gateway *g, struct slice name, uint64_t deadline_ns,
                                          struct errbuf *why)
 {
-    enum shoal_err rc = gateway_check_drop(g, name, why);
-    rc = rc == SHOAL_OK ? gateway_delete_collection_if(g, name, 0, deadline_ns, why) : rc;
+    enum shoal_err rc = gateway_delete_collection_if(g, name, 0, deadline_ns, why);
     const bool was_gone = rc == SHOAL_ENOTFOUND;
     if (was_gone) { /* This may repeat a drop that is not complete. */
         err_clear(why);

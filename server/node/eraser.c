@@ -4,7 +4,6 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "server/catalog/catalog.h"
-#include "server/catalog/cluster_version.h"
 #include "server/directory/record_change.h"
 #include "server/node/stray_copies.h"
 #include "shard/log/log_erase.h"
@@ -186,8 +185,7 @@ static const struct json_type kept_type = { JSON_OBJECT_TYPE(struct kept_copies,
 const struct rpc node_erase_rpc = { .name = "shard.erase",
                                     .request = RPC_ONE("collection", struct slice, json_slice_type),
                                     .reply = &kept_type,
-                                    .handler = answer_erase,
-                                    .since = CLUSTER_0_4 };
+                                    .handler = answer_erase };
 
 enum shoal_err node_erase_text(struct node *n, struct slice collection, uint64_t deadline_ns,
                                struct errbuf *why)

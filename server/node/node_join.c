@@ -4,7 +4,6 @@
 #include "server/catalog/catalog_plan.h"
 #include "server/catalog/catalog_zones.h"
 #include "server/directory/directory_calls.h"
-#include "server/directory/directory_version.h"
 #include "server/node/log_loss.h"
 #include "server/node/node_private.h"
 #include "shard/upkeep/build_budget.h"
@@ -66,7 +65,7 @@ static void note_outcome(struct node *n, enum membership_step step, enum shoal_e
     }
 }
 
-/* A node that is away, or of an earlier version, has no doubt to tell. */
+/* A node that is away has no doubt to tell. */
 static bool doubts_zone(struct node *n, const struct catalog_node *other)
 {
     bool believes = true;
@@ -103,13 +102,10 @@ static void check_zone(struct node *n, const struct catalog_map *m)
     }
 }
 
-/* Copies of the catalog in an earlier version would drop a zone, so the cluster gets its first one
- * only after the upgrade. */
 static const char *zone_to_tell(struct node *n, const struct catalog_map *m)
 {
     const char *zone = n->config.transport == NULL ? "" : n->config.transport->zone;
-    if (zone[0] == '\0' || (!catalog_zones_in_use(m) && m->epoch != 0 &&
-                            directory_version(n->config.directory) < CLUSTER_0_3)) {
+    if (zone[0] == '\0') {
         return NULL;
     }
     check_zone(n, m);
@@ -176,19 +172,14 @@ static void tell_room(struct node *n)
     }
 }
 
-/* Until the catalog has a version, a node of an earlier release may join or come back. */
-void node__allow_large_segments(struct node *n)
+void node__plan_large_segments(struct node *n)
 {
     const struct node_config *c = &n->config;
-    SCOPED(catalog_map_unref) struct catalog_map *m = directory_map(c->directory);
-    const bool is_allowed = m->cluster_version >= CLUSTER_0_5 ||
-                            (m->nodes_len <= 1 && directory_version(c->directory) >= CLUSTER_0_5);
     int64_t room = 0;
-    const bool has_room = is_allowed &&
-                          build_budget_disk_room(c->budget, c->disk, c->dir, &room, NULL) ==
+    const bool has_room = build_budget_disk_room(c->budget, c->disk, c->dir, &room, NULL) ==
                               SHOAL_OK &&
                           room > 0;
-    build_budget_set_large_room(c->budget, has_room ? (uint64_t)room : is_allowed ? 1 : 0);
+    build_budget_set_large_room(c->budget, has_room ? (uint64_t)room : 0);
 }
 
 /* What the last map says; 0: nothing of this node. */

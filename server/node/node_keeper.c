@@ -439,7 +439,7 @@ enum shoal_err node__keep(void *node, struct errbuf *why)
     if (n->id == 0) {
         const uint64_t id = node__join(n);
         node_quota_follow(n); /* No shard is open before it has its id. */
-        node__allow_large_segments(n);
+        node__plan_large_segments(n);
         SCOPED_LOCK(&n->mutex);
         n->id = id;
         n->next_round_ns = next_round_ns(n);
@@ -464,7 +464,7 @@ enum shoal_err node__keep(void *node, struct errbuf *why)
     node_pictures_sweep(n->pictures);
     node_restores_sweep(n->restores);
     node_quota_follow(n);
-    node__allow_large_segments(n);
+    node__plan_large_segments(n);
     if (!node__tell_catalog(n)) {
         shard_split_stop(n->split);
         job_cancel(&n->keeper);

@@ -132,8 +132,8 @@ uint64_t node__join(struct node *n);
 /* Joins, if it has not; tells when there is no room for another shard here, and when there is.
  * False: another process has taken this node's place. */
 bool node__tell_catalog(struct node *n);
-/* Lets the shards make and send large segments if no node can be of a release before 0.5.0. */
-void node__allow_large_segments(struct node *n);
+/* Tells the shards how much disk space their merges may plan with. */
+void node__plan_large_segments(struct node *n);
 /* Removes what is left of shards that were deleted while the node was away. Once it has joined, so
  * that the map is a late one. False: the map cannot tell yet. */
 bool node__remove_leftovers(struct node *n, const struct catalog_map *m);

@@ -4,7 +4,6 @@
 #include "base/json/json_view.h"
 #include "base/log.h"
 #include "server/catalog/catalog_records.h"
-#include "server/catalog/cluster_version.h"
 #include "server/collection/memory_use.h"
 #include "server/node/node_private.h"
 #include "shard/upkeep/build_budget.h"
@@ -148,8 +147,6 @@ static const struct json_key epoch_keys[] = {
     { JSON_FIELD_BY("epoch", json_u64_type), .required = true, .min = 1 },
 };
 static const struct json_type epoch_type = { JSON_OBJECT_TYPE(uint64_t, epoch_keys) };
-const struct rpc node_quota_rpc = { .name = "shard.quota",
-                                    .request = &epoch_type,
-                                    .reply = &json_raw_type,
-                                    .handler = answer_quota,
-                                    .since = CLUSTER_0_4 };
+const struct rpc node_quota_rpc = {
+    .name = "shard.quota", .request = &epoch_type, .reply = &json_raw_type, .handler = answer_quota
+};

@@ -1,7 +1,6 @@
 #include "server/node/node_use.h"
 
 #include "base/log.h"
-#include "server/catalog/cluster_version.h"
 #include "server/node/node_private.h"
 
 #include <errno.h>
@@ -121,8 +120,7 @@ static const struct json_type used_type = { JSON_OBJECT_TYPE(struct used_shards,
 const struct rpc node_used_rpc = { .name = "shard.used",
                                    .request = RPC_ONE("within_ms", uint64_t, json_u64_type),
                                    .reply = &used_type,
-                                   .handler = answer_used,
-                                   .since = CLUSTER_0_3 };
+                                   .handler = answer_used };
 
 bool node_is_busy(struct node *n, uint64_t within_ms)
 {

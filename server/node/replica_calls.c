@@ -1,6 +1,5 @@
 /* The calls about one replica: its digest, the verdict on that, and the position of its log. */
 #include "server/catalog/catalog_recovery.h"
-#include "server/catalog/cluster_version.h"
 #include "server/node/node_calls.h"
 #include "server/node/node_private.h"
 #include "shard/log/rlog.h"
@@ -26,11 +25,9 @@ static enum shoal_err answer_digest(void *node, struct rpc_call *call, struct er
     return shard_digest(node_shard_get(h), call->deadline_ns, call->reply, why);
 }
 
-const struct rpc node_digest_rpc = { .name = "shard.digest",
-                                     .request = SHARD_ID,
-                                     .reply = &digest_type,
-                                     .handler = answer_digest,
-                                     .since = CLUSTER_0_4 };
+const struct rpc node_digest_rpc = {
+    .name = "shard.digest", .request = SHARD_ID, .reply = &digest_type, .handler = answer_digest
+};
 
 static enum shoal_err answer_outvote(void *node, struct rpc_call *call, struct errbuf *why)
 {
@@ -41,9 +38,9 @@ static enum shoal_err answer_outvote(void *node, struct rpc_call *call, struct e
     return SHOAL_OK;
 }
 
-const struct rpc node_outvote_rpc = {
-    .name = "shard.outvote", .request = SHARD_ID, .handler = answer_outvote, .since = CLUSTER_0_4
-};
+const struct rpc node_outvote_rpc = { .name = "shard.outvote",
+                                      .request = SHARD_ID,
+                                      .handler = answer_outvote };
 
 static bool has_lost_files(struct node *n, uint64_t shard)
 {
@@ -78,7 +75,6 @@ static const struct json_key position_keys[] = {
     { JSON_FIELD("term", struct replica_position, term), .required = true },
     { JSON_FIELD("index", struct replica_position, index), .required = true },
     { JSON_FIELD("is_led", struct replica_position, is_led), .required = true },
-    /* 0.3.0 does not send it. */
     { JSON_FIELD_ARRAY("outgoing", struct replica_position, outgoing, outgoing_len,
                        json_u64_type) },
 };
@@ -87,5 +83,4 @@ static const struct json_type position_type = { JSON_OBJECT_TYPE(struct replica_
 const struct rpc node_position_rpc = { .name = "shard.position",
                                        .request = SHARD_ID,
                                        .reply = &position_type,
-                                       .handler = answer_position,
-                                       .since = CLUSTER_0_3 };
+                                       .handler = answer_position };

@@ -126,9 +126,6 @@ static enum shoal_err take_picture(struct replica_copy *r, struct errbuf *why)
     struct state_describe *d = &r->describing;
     struct snapshot_info info;
     node_picture_end(r->node->pictures, d->picture);
-    if (build_budget_large_room(r->shard.budget) == 0 && shard_snapshot_is_large(d->shard)) {
-        return err_set(why, SHOAL_EUNAVAILABLE, "%s", SEGMENT_LARGE_REFUSAL);
-    }
     TRY(node_picture_begin(r->node->pictures, d->shard, NULL, &r->cancel, &d->picture, &info, why));
     const struct description text = { r->node->id, d->picture, info.members, info.members_len };
     d->index = info.applied;

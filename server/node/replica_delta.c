@@ -3,7 +3,6 @@
 #include "base/cdc.h"
 #include "base/digest.h"
 #include "base/json/json_literal.h"
-#include "server/catalog/cluster_version.h"
 #include "server/node/node_calls.h"
 #include "server/node/node_private.h"
 
@@ -173,8 +172,7 @@ static const struct json_type list_type = { JSON_OBJECT_TYPE(struct delta_list, 
 const struct rpc node_snapshot_parts_rpc = { .name = "shard.snapshot_parts",
                                              .request = &request_type,
                                              .reply = &list_type,
-                                             .handler = answer_parts,
-                                             .since = CLUSTER_0_4 };
+                                             .handler = answer_parts };
 
 /* --- reading ---------------------------------------------------------------------------------- */
 
@@ -209,8 +207,8 @@ static void plan(struct delta_reading *r, size_t member, uint64_t begin)
     struct rpc_call call = { &node_snapshot_parts_rpc, &request, .reply = &r->list };
     size_t spans = 0;
     r->member = member;
-    /* A node that gives no list is of an earlier version, or has a trouble that the pieces will
-     * meet too, and wait out or report. Then all is fetched, since no part has an empty sum. */
+    /* A node that gives no list has a trouble that the pieces will meet too, and wait out or
+     * report. Then all is fetched, since no part has an empty sum. */
     if (rpc_wait(&call, r->pieces->config.peer, LIST_WAIT_MS, NULL) != SHOAL_OK ||
         !replica_delta_place(&r->list, begin, end)) {
         r->list.len = 1;

@@ -91,7 +91,6 @@ struct install_request {
 static enum shoal_err answer_restore(void *node, struct rpc_call *call, struct errbuf *why)
 {
     const struct install_request *request = call->request;
-    node__allow_large_segments(node); /* The keeper may not have seen a new cluster version yet. */
     return node_restore(((struct node *)node)->restores, request->shard, &request->source,
                         call->deadline_ns, call->reply, why);
 }

@@ -201,7 +201,7 @@ bool call_is_abandoned(struct call *call)
 void call_write_id(const struct call *call, uint8_t out[OP_ID_LEN])
 {
     memcpy(out, call->write_id != NULL ? call->write_id : call->drawn_id, OP_ID_LEN);
-    if (call->write_id != NULL && !operation_ids_are_former(call->gateway)) {
+    if (call->write_id != NULL) {
         operation_id_bind(call->caller, call->collection, out);
     }
 }

@@ -2,9 +2,6 @@
 
 #include "base/digest.h"
 #include "query/own.h"
-#include "server/directory/directory_version.h"
-#include "server/gateway/gateway.h"
-#include "server/gateway/gateway_config.h"
 
 #include <string.h>
 
@@ -31,10 +28,4 @@ void operation_id_bind(const struct caller *caller, const struct collection *c,
             mix(caller->acts_for, id);
         }
     }
-}
-
-bool operation_ids_are_former(struct gateway *g)
-{
-    struct directory *d = gateway_parts(g)->directory;
-    return d != NULL && directory_version(d) < CLUSTER_0_3;
 }

@@ -12,9 +12,5 @@
  * unless it acts for a tenant. */
 void operation_id_bind(const struct caller *caller, const struct collection *c,
                        uint8_t id[OP_ID_LEN]);
-/* Returns whether ids are made as versions up to commit 60f6744 make them. They are while the
- * cluster has such a node, since a client may send a write there first, and repeat it here. */
-struct gateway;
-bool operation_ids_are_former(struct gateway *g);
 
 #endif

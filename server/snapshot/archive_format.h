@@ -7,13 +7,9 @@
 #include <stddef.h>
 
 #define ARCHIVE_FORMAT "shoal-snapshot"
-#define ARCHIVE_VERSION 4u
-/* The same, where shards were split: earlier versions would look for points in the wrong ones. */
-#define ARCHIVE_SPLIT_VERSION 5u
-/* The file has one shard of several, which earlier versions would take for the whole collection. */
-#define ARCHIVE_SHARD_VERSION 6u
-/* Version 4 with settings of the earlier form (server/catalog/settings_member.h). */
-#define ARCHIVE_EARLIER_VERSION 3u
+#define ARCHIVE_VERSION 6u
+/* Older manifests only lack members, or have settings that settings_member_get converts. */
+#define ARCHIVE_VERSION_MIN 3u
 #define ARCHIVE_MANIFEST "manifest.json"
 
 /* "c0/s1/state", "c0/s1/segment-7". */

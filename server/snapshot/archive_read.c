@@ -294,11 +294,11 @@ static enum shoal_err check_version(struct json_value root, struct errbuf *why)
         !json_get_u64(root, "version", &version)) {
         return misfit(why, "it is none of ours");
     }
-    return version >= ARCHIVE_EARLIER_VERSION && version <= ARCHIVE_SHARD_VERSION
+    return version >= ARCHIVE_VERSION_MIN && version <= ARCHIVE_VERSION
                ? SHOAL_OK
                : err_set(why, SHOAL_EUNSUPPORTED,
                          "the snapshot has version %" PRIu64 "; this program reads version %u",
-                         version, ARCHIVE_SHARD_VERSION);
+                         version, ARCHIVE_VERSION);
 }
 
 static enum shoal_err take_manifest(struct archive *a, struct json_value root, struct errbuf *why)

@@ -25,7 +25,6 @@ struct archive_writer {
     struct json_writer json;
     size_t collections, shards; /* begun; shards of the last collection */
     bool in_collection, in_shard;
-    unsigned version; /* the lowest that can say all so far */
     /* The member under way: */
     char name[TAR_NAME_MAX];
     uint64_t member_bytes, left;
@@ -114,7 +113,7 @@ enum shoal_err archive_writer_new(const char *path, uint64_t created_s, struct a
         mem_free(w);
         return err_set(why, SHOAL_ENOMEM, "out of memory for a snapshot");
     }
-    *w = (struct archive_writer){ .path = own_path, .version = ARCHIVE_VERSION };
+    *w = (struct archive_writer){ .path = own_path };
     digest_init(&w->digest);
     begin_manifest(w, created_s);
     w->fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, DISK_FILE_MODE);
@@ -150,13 +149,8 @@ enum shoal_err archive_put_shard(struct archive_writer *w, const struct archive_
     end_shard(w);
     w->in_shard = true;
     w->shards++;
-    if (shard->slots_end != 0) {
-        w->version = ARCHIVE_SPLIT_VERSION;
-    }
-    if (shard->is_alone) {
-        assert(w->collections == 1 && w->shards == 1 && shard->slots_begin < shard->slots_end);
-        w->version = ARCHIVE_SHARD_VERSION;
-    }
+    assert(!shard->is_alone ||
+           (w->collections == 1 && w->shards == 1 && shard->slots_begin < shard->slots_end));
     json_begin_object(&w->json);
     JSON_ADD(&w->json, KV_IF(shard->key != NULL, KV_RAW("key", slice_from_str(shard->key))),
              KV_IF(shard->slots_end != 0, KV("slots_end", shard->slots_end)),
@@ -209,7 +203,7 @@ static enum shoal_err put_manifest(struct archive_writer *w, struct errbuf *why)
     static const uint8_t end[2 * TAR_BLOCK] = { 0 };
     end_collection(w);
     json_end_array(&w->json);
-    json_member_u64(&w->json, "version", w->version);
+    json_member_u64(&w->json, "version", ARCHIVE_VERSION);
     json_end_object(&w->json);
     TRY(check_manifest(w, why));
     TRY(put_header(w, ARCHIVE_MANIFEST, w->manifest.len, why));

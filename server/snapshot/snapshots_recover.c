@@ -7,7 +7,6 @@
 #include "server/collection/collection_change.h"
 #include "server/collection/collection_indexes.h"
 #include "server/collection/resolve.h"
-#include "server/directory/directory_version.h"
 #include "server/gateway/gateway_fence.h"
 #include "server/snapshot/archive.h"
 #include "server/snapshot/reopened.h"
@@ -285,7 +284,6 @@ static enum shoal_err plan_shard(struct recovering *r, const struct catalog_map 
     TRY(snapshots__check_shard(r->from, c, r->shard, why));
     TRY(check_copied(r, c, why));
     TRY(gateway_check_zones(r->s->config.gateway, &c->zones, why));
-    TRY(directory_require(r->s->config.directory, CLUSTER_0_4, "restoring one shard", why));
     const struct catalog_shard *old = &c->shards[r->shard];
     r->replaces = old->id;
     bool answers[CATALOG_NODES_MAX];
@@ -392,7 +390,6 @@ static enum shoal_err install(struct recovering *r, struct slice settings, struc
     if (rc == SHOAL_OK && r->shard == SNAPSHOT_WHOLE && !r->wakes) {
         rc = check_plan(r, settings, why);
     }
-    rc = rc == SHOAL_OK ? gateway_check_drop(r->s->config.gateway, r->name, why) : rc;
     if (rc != SHOAL_OK) {
         goto give_up;
     }

@@ -3,18 +3,21 @@ earlier/write_clusters.py has made them, and says what they hold."""
 
 import contextlib
 import json
+import os
 import pathlib
+import random
 import socket
 import subprocess
 import time
 
 import pytest
 from machines import until
-from shoald import MODELS, SLOWDOWN, Shoald, wait_for_copies
+from shoald import MODELS, SLOWDOWN, Shoald, rounds, wait_for_copies
 from test_clock_jumps import FAKETIME
 from test_earlier import differs
 
 CLUSTERS = pathlib.Path(__file__).parent / "earlier" / "clusters"
+COMMITS = ["60f6744", "49a14de", "b66db40", "e6d6c66", "0814e0a"]
 HOST = "127.25.0.2"
 DOCUMENTS = "/v1/collections/docs/documents"
 CAN_SET_CLOCK = FAKETIME is not None and SLOWDOWN == 1  # A sanitizer wants to be loaded first.
@@ -27,19 +30,21 @@ def unpack(name, folder):
 
 
 @contextlib.contextmanager
-def opened(folder, names="abc", generator="", env=None):
+def opened(folder, names="abc", generator="", env=None, alive=None, waits=True):
     with socket.create_server((HOST, 0)) as free:
         first = f"tcp://{HOST}:{free.getsockname()[1]}"
     nodes = [Shoald(folder / "a", name=names[0], nng=first, env=env,
                     roles=f"gateway,node,catalog{generator}", args=["--models", MODELS])]
     nodes += [Shoald(folder / data, name=name, roles="gateway,node", join=first, env=env,
                      nng=f"tcp://{HOST}:0") for data, name in zip("bc", names[1:])]
+    if alive:
+        nodes = [node for node in nodes if node.data.name in alive]
     with contextlib.ExitStack() as running:
         for node in nodes:  # None is ready without the others.
             node.session = nodes[0].session
             running.push(node.start(wait=False))
         nodes[0].session.is_shared = True
-        for node in nodes:
+        for node in nodes if waits else ():
             node.wait_ready()
         yield nodes
 
@@ -66,8 +71,10 @@ def is_whole(node, names):
             not seen["short_of_copies"] and all(n["state"] == "up" for n in seen["nodes"]))
 
 
-def check_answers(node, kept):
+def check_answers(node, kept, only="/"):
     for key, method, path, body, result in kept["answers"]:
+        if not path.startswith(only):
+            continue
         headers = {"api-key": kept["keys"][key]} if key else {}
         found = differs(result, node.ok(method, path, body, headers=headers))
         assert found is None, f"{key} {method} {path} {json.dumps(body)}\n{found}"
@@ -92,7 +99,7 @@ def change_documents(node, headers):
                    headers=headers)["deleted"] == 6
 
 
-@pytest.mark.parametrize("commit", ["60f6744", "49a14de", "b66db40", "e6d6c66", "0814e0a"])
+@pytest.mark.parametrize("commit", COMMITS)
 def test_a_cluster_opens_whole_and_goes_on(tmp_path, commit):
     unpack(commit, tmp_path)
     kept = json.loads((tmp_path / "kept.json").read_text())
@@ -129,6 +136,35 @@ def test_a_cluster_opens_whole_and_goes_on(tmp_path, commit):
         c.ok("PUT", "/collections/new", {"vectors": {"size": 2, "distance": "Dot"},
                                          "replication_factor": 1})
         assert ids(b) == ids(c, "library") == [*before, 2000, 2001]
+
+
+@pytest.mark.parametrize("commit", COMMITS if rounds(False, True) else ["49a14de", "e6d6c66"])
+def test_a_cluster_is_migrated_through_kills_and_without_a_dead_node(tmp_path, commit):
+    unpack(commit, tmp_path)
+    draw = random.Random(int(os.environ.get("SHOAL_TEST_SEED", "1")))
+    for _ in range(rounds(3, 12)):
+        with opened(tmp_path, alive="ab", waits=False) as nodes:
+            time.sleep(draw.random() * 1.5)  # chooses the moment of the kill
+            for node in nodes:
+                node.kill()
+    with opened(tmp_path, alive="ab") as nodes:
+        a, b = nodes
+        until(lambda: b.call("PUT", "/v1/tenants/new", {})[0] == 200, nodes, seconds=60)
+        assert a.ok("GET", "/v1/cluster")["version"] == "0.6.0"  # Nobody knows what c runs.
+        until(lambda: b.call("POST", "/collections/books/points/count?consistency=majority",
+                             {})[0] == 200, nodes, seconds=60)
+        before = ids(b)
+        write(a, [2000])
+    with opened(tmp_path) as nodes:
+        a, _, c = nodes
+        until(lambda: is_whole(c, ["a", "b", "c"]), nodes, seconds=60)
+        own = a.ok("GET", "/v1/status")["version"]
+        until(lambda: c.ok("GET", "/v1/cluster")["version"] == own, nodes)
+        assert ids(c) == [*before, 2000]
+        write(c, [2001])
+        c.ok("POST", "/collections/books/points/delete?wait=true", {"points": [2000, 2001]})
+        check_answers(c, json.loads((tmp_path / "kept.json").read_text()),
+                      only="/collections/books")
 
 
 def test_a_catalog_that_crashed_its_processes_opens_and_heals(tmp_path):

@@ -13,7 +13,6 @@ from machines import cli
 from mcp_messages import call_tool
 from provider import Provider
 from shoald import Shoald, processes, rounds, until
-from test_cluster_version import gossip_as
 from test_files import pdf
 
 SEED = int(os.environ.get("SHOAL_TEST_SEED") or random.randrange(1 << 32))
@@ -277,19 +276,6 @@ def test_an_index_without_stems_gets_them_after_a_search(server):
     assert by_words(server, "earlier", "Wohnung") == []
     assert first_found(server, "earlier", "Wohnungen") == ["Wohnung"]
     until(lambda: by_words(server, "earlier", "Wohnung") == ["Wohnung"], [server])
-
-
-def test_stems_wait_for_a_process_of_an_earlier_version(tmp_path):
-    with Provider(["word-embed"]) as mock, processes(tmp_path, 1, "--provider", mock.url) as (a,):
-        until(lambda: a.ok("GET", "/v1/status")["models"], [a])
-        gossip_as(a, "0.3.0")
-        create(a, "c", shard_number=1)
-        store(a, "c", INFLECTED)
-        assert by_words(a, "c", "Wohnung") == []
-        a.end()
-        a.start()
-        until(lambda: a.ok("GET", "/v1/status")["models"], [a])
-        until(lambda: first_found(a, "c", "Wohnungen") and by_words(a, "c", "Wohnung"), [a])
 
 
 def test_what_has_a_literal_as_it_is_written_comes_first(server):

@@ -8,7 +8,6 @@ from pathlib import Path
 
 from machines import create, put, turns
 from shoald import Shoald, processes, until
-from test_cluster_version import gossip_as
 
 LEASE_SECONDS = 10
 
@@ -65,17 +64,3 @@ def test_a_drop_waits_for_a_lease_or_a_majority(tmp_path: Path) -> None:
             assert time.monotonic() - begun >= LEASE_SECONDS
             until(lambda: waits("DELETE", "pair") and waits("PUT", "pair", {}), others)
         create(gateway, "pair")
-
-
-def test_during_an_upgrade_a_drop_needs_the_majority_to_answer(tmp_path: Path) -> None:
-    with Shoald(tmp_path / "a", name="a") as a:
-        gossip_as(a, "0.4.0")
-        with Shoald(tmp_path / "b", name="b", roles="node", join=a.nng) as b:
-            gossip_as(a, "0.4.0")
-            create(a, "single", replication_factor=1)
-            create(a, "pair", replication_factor=2)
-            with paused([b]):
-                status, answer = a.call("DELETE", "/collections/single")
-                assert status == 503 and "node b does not answer" in str(answer), answer
-                assert a.ok("DELETE", "/collections/pair") is True
-            until(lambda: a.call("DELETE", "/collections/single")[0] == 200, [a, b])

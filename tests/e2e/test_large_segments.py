@@ -1,8 +1,6 @@
 """Segments in the format of those over 4 GiB, by a lowered limit, on each path that copies or reads
 them. test_crash.py and test_damage.py have the kills and the damaged files."""
 
-import contextlib
-import json
 import struct
 import subprocess
 from pathlib import Path
@@ -12,13 +10,10 @@ from disk import holders, large_segments
 from s3 import Bucket
 from shoald import BIN, Shoald, scaled, until
 
-import wire
-
 C = "/collections/c"
 V1 = "/v1/collections/c"
 LIMIT = {"SHOAL_TEST_SEGMENT_ROWS": "300"}
 POINTS = 1000
-REFUSAL = "upgrade all processes to 0.5.0"
 
 
 def vector(i: int) -> list[float]:
@@ -48,13 +43,6 @@ def assert_has(server: Shoald, ids: range) -> None:
 def recover(server: Shoald, name: str) -> Any:
     location = f"file://{server.data}/snapshots/c/{name}"
     return server.call("PUT", f"{C}/snapshots/recover", {"location": location})
-
-
-def gossip_as_earlier(server: Shoald) -> None:
-    told = {"release": 5, "earlier": [{"release": 4, "who": "old", "left_ms": 20_000}]}
-    with contextlib.closing(wire.Requester(server.nng, 60)) as peer:
-        frame = wire.frame(wire.KINDS["call"], ["catalog.gossip", json.dumps(told)])
-        assert peer.ask(frame)[0] == 0
 
 
 def test_a_large_segment_is_restored_and_erased(tmp_path: Path) -> None:
@@ -96,23 +84,3 @@ def test_a_large_segment_is_copied_and_split(tmp_path: Path) -> None:
                                          timeout=scaled(60)).returncode == 0, [a, b])
             until(lambda: a.ok("GET", f"{C}/cluster")["shard_count"] == 2, [a, b])
             assert_has(b, range(POINTS))
-
-
-def test_large_segments_wait_for_the_cluster_version(tmp_path: Path) -> None:
-    with Shoald(tmp_path / "a", name="a", env=LIMIT) as a:
-        fill(a)
-        snapshot = a.ok("POST", f"{C}/snapshots")["name"]
-        gossip_as_earlier(a)
-        status, answer = recover(a, snapshot)
-        assert status != 200 and REFUSAL in str(answer)
-
-        with Shoald(tmp_path / "b", name="b", roles="gateway,node", join=a.nng, env=LIMIT) as b:
-            gossip_as_earlier(a)
-            a.ok("PATCH", C, {"params": {"replication_factor": 2}})
-            until(lambda: a.times_logged("cannot be given the shard yet"), [a, b])
-            assert large_segments(b.data) == []
-
-            a.ok("DELETE", C)
-            gossip_as_earlier(a)
-            fill(a)
-            assert segments(a) >= POINTS / 300

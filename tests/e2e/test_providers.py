@@ -682,8 +682,7 @@ def test_a_gateway_of_an_earlier_release_reaches_no_provider_and_keeps_the_setti
     with old:
         until(lambda: old.call("GET", "/collections/mixed")[0] == 200, [old])
         old.ok("PATCH", "/collections/mixed", {"metadata": {"by": "old"}})
-        if status_of(old)["version"] >= "0.5.0":  # Until it knows the model, it searches by words.
-            until(lambda: status_of(old)["models"], [old])
+        until(lambda: status_of(old)["models"], [old])  # Until then it searches by words.
         for name in ("word-embed", "word-embed@mock"):
             assert 200 not in send_secrets(old, "mixed", name)
     until(lambda: "metadata" in new.ok("GET", "/collections/mixed")["config"], [new])

@@ -81,7 +81,7 @@ def test_a_shard_is_restored_alone_and_gets_the_present_indexes(server: Shoald) 
     assert server.call("POST", f"{C}/shards/3/snapshots")[0] == 404
     with tarfile.open(fileobj=io.BytesIO(stream(server, 1))) as tar:
         manifest = json.load(tar.extractfile("manifest.json"))
-    assert manifest["version"] == 6  # Earlier versions would take it for the whole collection.
+    assert manifest["version"] == 6
     [saved] = manifest["collections"][0]["shards"]
 
     write(server, 2)

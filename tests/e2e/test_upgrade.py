@@ -46,8 +46,12 @@ def earlier_version() -> str:
 
 
 def is_before_0_4() -> bool:
-    """Those releases print 0.1.0. They compare no replicas, erase nothing and tune no lists."""
+    """Those releases print 0.1.0, and tune no lists."""
     return earlier_version() == "0.1.0"
+
+
+IS_BELOW_FLOOR = [int(part) for part in earlier_version().split(".")[:2]] < [0, 6]
+rolls = pytest.mark.skipif(IS_BELOW_FLOOR, reason="such a cluster stops first")
 
 
 def wait(condition: Callable[[], Any], nodes: list[Shoald]) -> None:
@@ -59,7 +63,6 @@ class Cluster:
         self.nodes = nodes
         self.serving = list(nodes)
         self.clients: list[Client] = []
-        self.mixed_clients: list[Client] = []  # They end before the last process is upgraded.
         self.collections: list[str] = []
         self.unready: list[Any] = []
         self.probing = threading.Lock()
@@ -174,12 +177,10 @@ def start_clients(cluster: Cluster, key: str) -> None:
     cluster.add(Points(cluster.serving, "shared", 1000, key))
     cluster.add(Repeats(cluster.serving, "shared", 2000))
     if not IS_SHORT:
-        # The ids of these writes change when the upgrade is complete.
         with_timeout = Repeats(cluster.serving, "shared", 3000)
         with_timeout.arguments = "?timeout=30&wait=true"
-        cluster.mixed_clients = [with_timeout, Repeats(cluster.serving, "shared", 4000, key)]
-        for client in cluster.mixed_clients:
-            cluster.add(client)
+        cluster.add(with_timeout)
+        cluster.add(Repeats(cluster.serving, "shared", 4000, key))
 
 
 @contextlib.contextmanager
@@ -261,21 +262,17 @@ def upgrade(cluster: Cluster, order: str, end: Callable[[Shoald], None]) -> None
             start_documents(cluster, key)
     if not IS_SHORT:
         status, answer = first.call("POST", f"/v1/collections/{cluster.collections[-1]}/verify")
-        is_old = is_before_0_4()
         # Between two releases this build has the number of the last one.
         own = first.ok("GET", "/v1/status")["version"]
         assert (first.ok("GET", "/v1/cluster")["version"] == own) == (earlier_version() == own)
-        assert status == 200 and ("not all compared" in answer.get("warning", "")) == is_old, answer
+        assert status == 200 and "warning" not in answer, answer
         erased = first.ok("POST", "/v1/collections/docs/documents/erase", {"documents": ["none"]})
         assert {node["name"]: node["state"] for node in erased["receipt"]["nodes"]} == {
-            node.data.name: "too_old" if is_old and node is not first else "clean"
-            for node in cluster.nodes}
+            node.data.name: "clean" for node in cluster.nodes}
     for node in others:
-        if node is others[-1]:
-            cluster.finish(cluster.mixed_clients)
         cluster.replace(node, PRESENT, end)
-    wait(lambda: any(n.times_logged("raises the cluster version") for n in cluster.nodes),
-         cluster.nodes)
+    present = first.ok("GET", "/v1/status")["version"]
+    wait(lambda: first.ok("GET", "/v1/cluster")["version"] == present, cluster.nodes)
     cluster.let_clients_work()
     cluster.finish(cluster.clients)
     cluster.probe.stop.set()
@@ -287,12 +284,14 @@ def upgrade(cluster: Cluster, order: str, end: Callable[[Shoald], None]) -> None
         assert_equal_replicas(cluster)
 
 
+@rolls
 def test_three_processes_are_upgraded(tmp_path: Path) -> None:
     with earlier_cluster(tmp_path, 3) as cluster:
         upgrade(cluster, "cba", Shoald.end)
 
 
 @needs_earlier
+@rolls
 def test_three_processes_with_a_secret_are_killed_and_upgraded_from_the_first(
         tmp_path: Path) -> None:
     with earlier_cluster(tmp_path, 3, "--cluster-secret", "a secret of the test") as cluster:
@@ -301,6 +300,7 @@ def test_three_processes_with_a_secret_are_killed_and_upgraded_from_the_first(
 
 @needs_earlier
 @pytest.mark.parametrize("order", [(0,), (0, 1), (1, 0), (0, 1, 2), (2, 1, 0)], ids=str)
+@rolls
 def test_an_api_key_closes_the_port_when_the_last_node_is_upgraded(
         tmp_path: Path, order: tuple[int, ...]) -> None:
     """A gateway without data goes first. Every running process takes writes at each step."""
@@ -328,6 +328,7 @@ def test_an_api_key_closes_the_port_when_the_last_node_is_upgraded(
 
 
 @needs_earlier
+@rolls
 def test_a_worker_gets_the_api_key_and_is_upgraded_before_its_server(tmp_path: Path) -> None:
     args = ["--api-key", peers.OLD]
     server = Shoald(tmp_path / "a", args=args, http=f"{HOST}:0", nng=f"tcp://{HOST}:0")
@@ -347,9 +348,40 @@ def test_a_worker_gets_the_api_key_and_is_upgraded_before_its_server(tmp_path: P
 
 
 @needs_earlier
+@rolls
 def test_two_processes_are_upgraded(tmp_path: Path) -> None:
     with earlier_cluster(tmp_path, 2) as cluster:
         upgrade(cluster, "ba", Shoald.end)
+
+
+@pytest.mark.skipif(not IS_BELOW_FLOOR, reason="scripts/test_upgrade.sh COMMIT runs it")
+def test_a_cluster_below_the_floor_is_refused_by_name_and_upgraded_at_once(tmp_path: Path) -> None:
+    with earlier_cluster(tmp_path, 3) as cluster:
+        a, b, c = cluster.nodes
+        cluster.create(a, "shared")
+        a.ok("PUT", "/collections/shared/points?wait=true",
+             {"points": [{"id": i, "vector": [i, 1]} for i in range(50)]})
+        expected = all_points(a, ["shared"], "?consistency=majority")
+        cluster.serving.clear()
+        b.end()
+        b.command[0] = PRESENT
+        with pytest.raises(AssertionError, match=r"at tcp://\S+ runs a release before 0\.6\.0"):
+            b.start()
+        a.kill()
+        c.kill()
+        a.command[0] = PRESENT
+        for node in a, b:
+            node.start(wait=False)
+        for node in a, b:
+            node.wait_ready()
+        wait(lambda: all_points(b, ["shared"], "?consistency=majority") == expected, [a, b])
+        c.start(wait=False)
+        wait(lambda: c.times_logged("upgrade this node") or
+             c.times_logged("runs a release before 0.6.0"), [a, b])
+        c.kill()
+        c.command[0] = PRESENT
+        c.start()
+        wait(lambda: all_points(c, ["shared"], "?consistency=majority") == expected, [a, b, c])
 
 
 @needs_earlier

@@ -544,24 +544,6 @@ def test_nothing_is_kept_in_a_collection_of_somebody_else(tmp_path, provider):
         assert respond(ai).store and holders(server.data, "takes_readers")
 
 
-@pytest.mark.parametrize("op", ["catalog.propose", "catalog.append"])
-def test_an_earlier_gateway_cannot_delete_what_is_kept(tmp_path, provider, op):
-    def delete_as_in_0_3_0(name):
-        command = json.dumps({"do": "delete", "name": name})
-        return peer.ask(wire.frame(wire.KINDS["call"], [op, command]))
-
-    with Shoald(tmp_path / "data", args=arguments(provider)) as server:
-        ai = client(with_models(server))
-        file = upload(ai, "a.txt", RAKE)
-        operate(server, "PUT", "/collections/plain", {})
-        with contextlib.closing(wire.as_process(server, 60)) as peer:
-            status, reply = delete_as_in_0_3_0(".openai")
-            assert status != 0 and b"earlier version" in reply
-            assert delete_as_in_0_3_0("plain")[0] == 0
-        assert ai.files.content(file).text == RAKE
-        assert operate(server, "DELETE", "/collections/.openai") is True
-
-
 def test_a_conversation_goes_on_at_another_gateway(ai, server, provider, tmp_path):
     """From here on the server is a cluster, where a collection's first readers take ten seconds."""
     first = respond(ai, "One", instructions="Be brief.")

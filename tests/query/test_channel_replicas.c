@@ -17,7 +17,7 @@ struct told {
     enum shoal_err rc;
     unsigned fails; /* so often; then it answers */
     unsigned asked;
-    uint64_t seen; /* 0: it is of an earlier version */
+    uint64_t seen;
     struct shard_info info;
     struct shard_written written;
     uint64_t since; /* that the last request was to see */
@@ -295,17 +295,6 @@ static void test_a_write_fails_with_an_io_error_only_if_all_disks_do(void **stat
     assert_int_equal(ask(f, SHARD_WRITE, 60000), SHOAL_OK);
 }
 
-static void test_the_latest_state_is_not_that_of_an_earlier_version(void **state)
-{
-    struct fixture *f = *state;
-    f->fresh.latest = true;
-    assert_int_equal(ask(f, SHARD_COUNT, 60000), SHOAL_EUNAVAILABLE);
-    assert_asked(f, 1, 1, 1);
-    f->told[0].seen = 5;
-    assert_int_equal(ask(f, SHARD_COUNT, 60000), SHOAL_OK);
-    assert_int_equal(f->told[0].asked, 1);
-}
-
 /* Each has segments of its own. */
 static void test_upkeep_is_asked_of_all(void **state)
 {
@@ -357,7 +346,6 @@ int main(void)
         TEST(test_silent_ones_are_passed_over),
         TEST(test_a_last_resort_gets_only_what_no_other_answers),
         TEST(test_a_write_fails_with_an_io_error_only_if_all_disks_do),
-        TEST(test_the_latest_state_is_not_that_of_an_earlier_version),
         TEST(test_upkeep_is_asked_of_all),
         TEST(test_the_state_is_that_of_the_newest_with_what_the_others_lack),
     };

@@ -148,7 +148,7 @@ static void lead_catalog(struct process *p)
     catalog_map_ref(m);
     buf_init(&command, CATALOG_COMMAND_MAX);
     if (m->nodes_len > 1 && m->cluster_version < CLUSTER_VERSION_OWN) {
-        (void)catalog_command_version(&command, m->epoch);
+        (void)catalog_command_version(&command, CLUSTER_VERSION_OWN, m->epoch);
         propose(p, &command);
         buf_init(&command, CATALOG_COMMAND_MAX);
     }

@@ -24,7 +24,7 @@ static void echo(void *arg, struct transport_exchange *x, struct slice message)
     transport_answer(x, message);
 }
 
-/* A process without a handshake is a client, or of an earlier version. */
+/* A process without a handshake is a client or a model worker. */
 static struct transport *process(const struct handshake *who)
 {
     struct transport *t = NULL;
@@ -88,11 +88,12 @@ static void test_a_process_without_a_cluster_meets_any(void **state)
     assert_int_equal(handshake_judge(&blank, &(struct handshake){ 0 }), HANDSHAKE_STARTING);
 }
 
-static void test_earlier_versions_and_clients_need_no_handshake(void **state)
+static void test_an_echo_proves_no_directory_and_clients_need_no_handshake(void **state)
 {
     (void)state;
     const struct handshake member = { .cluster = 7, .node = 0xb };
-    assert_true(gets_through(&member, "a", NULL));
+    assert_false(gets_through(&member, "a", NULL));
+    assert_true(gets_through(&member, NULL, NULL));
     assert_true(gets_through(NULL, NULL, &member));
 }
 
@@ -111,7 +112,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_only_the_named_directory_of_the_same_cluster_is_called),
         cmocka_unit_test(test_a_process_without_a_cluster_meets_any),
-        cmocka_unit_test(test_earlier_versions_and_clients_need_no_handshake),
+        cmocka_unit_test(test_an_echo_proves_no_directory_and_clients_need_no_handshake),
         cmocka_unit_test(test_a_path_may_have_the_sign_of_an_id),
     };
     return cmocka_run_group_tests_name("handshake", tests, NULL, NULL);

@@ -69,7 +69,7 @@ struct pair {
     struct transport *network;
     struct transport_listener *listener;
     struct raft_post *own;
-    struct raft_post *other; /* NULL: it is of an earlier version */
+    struct raft_post *other;
     bool refuses;
 };
 
@@ -92,15 +92,12 @@ static struct raft_post *post_new(const struct pair *p, uint64_t seed)
 static void answer(void *arg, struct transport_exchange *x, struct slice message)
 {
     const struct pair *p = arg;
-    const struct frame plain = { .kind = WIRE_RAFT, .is_reply = true };
     struct frame request;
     struct buf out;
     buf_init(&out, WIRE_MESSAGE_MAX);
     assert_int_equal(frame_decode(message, &request, NULL), SHOAL_OK);
     if (p->refuses) {
         assert_int_equal(frame_encode_error(&out, WIRE_RAFT, 0, SHOAL_EBUSY, "busy"), SHOAL_OK);
-    } else if (p->other == NULL) {
-        assert_int_equal(frame_encode(&out, &plain), SHOAL_OK);
     } else {
         assert_int_equal(raft_post_reply(p->other, &request, &out), SHOAL_OK);
     }
@@ -151,9 +148,10 @@ static void test_the_epoch_of_a_link_tells_of_silence_and_restarts(void **state)
     assert_int_equal(transport_listen(p.network, OTHER_URL, answer, &p, &p.listener, NULL),
                      SHOAL_OK);
     p.own = post_new(&p, 100);
+    p.other = post_new(&p, 400);
     raft_post_send(p.own, OTHER, &letter);
     assert_int_equal(raft_post_epoch(p.own, OTHER), 0);
-    check_changes_once(&p, 1);
+    check_changes_once(&p, raft_post_own_epoch(p.other));
     for (uint64_t seed = 0; seed <= 200; seed += 200) {
         raft_post_free(p.other);
         p.other = post_new(&p, seed);

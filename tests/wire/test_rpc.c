@@ -25,7 +25,6 @@ struct sim {
     struct arena arena;
     struct buf last;      /* the last request's frame */
     struct rpc_call seen; /* by the last handler */
-    bool is_earlier;      /* It knows no call. */
     struct transport_exchange *parked;
     size_t live_before;
 };
@@ -72,7 +71,7 @@ static enum shoal_err answer_later(void *sim, struct rpc_call *call, struct errb
 }
 
 static const struct rpc count_rpc = {
-    .name = "count", .request = &word_type, .reply = &word_type, .handler = answer_count, .since = 4
+    .name = "count", .request = &word_type, .reply = &word_type, .handler = answer_count
 };
 static const struct rpc join_rpc = { .name = "join",
                                      .request = &word_type,
@@ -84,15 +83,12 @@ static const struct rpc later_rpc = { .name = "later", .handler = answer_later }
 static void on_request(void *arg, struct transport_exchange *x, struct slice message)
 {
     struct sim *s = arg;
-    SCOPED(buf_release) struct buf refusal = buf_make(1000);
     struct frame f;
     struct wire_call call;
     buf_reset(&s->last);
     (void)buf_append_slice(&s->last, message);
     assert_int_equal(frame_decode(message, &f, NULL), SHOAL_OK);
-    if (s->is_earlier) {
-        rpc_reply(x, &f, SHOAL_EPROTO, &refusal, NULL);
-    } else if (f.kind == WIRE_WORKER_CALL) {
+    if (f.kind == WIRE_WORKER_CALL) {
         rpc_answer(&join_rpc, s, x, &f, DEADLINE_NS);
     } else {
         assert_int_equal(wire_decode_call(&f, &s->arena, &call, NULL), SHOAL_OK);
@@ -197,18 +193,6 @@ static void test_a_request_may_have_more_members_but_needs_the_required_ones(voi
     assert_string_equal(why.text, "count: key \"text\" is missing");
 }
 
-static void test_a_refusal_of_a_newer_call_means_an_earlier_version(void **state)
-{
-    struct sim *s = *state;
-    const struct word request = { SLICE_LIT("a"), 2 };
-    struct word reply;
-    struct rpc_call newer = call_of(s, &count_rpc, &request, &reply);
-    struct rpc_call oldest = call_of(s, &later_rpc, NULL, NULL);
-    s->is_earlier = true;
-    assert_int_equal(rpc_wait(&newer, s->peer, TIMEOUT_MS, NULL), SHOAL_EUNSUPPORTED);
-    assert_int_equal(rpc_wait(&oldest, s->peer, TIMEOUT_MS, NULL), SHOAL_EPROTO);
-}
-
 static void test_silence_is_no_answer_and_a_late_call_is_not_sent(void **state)
 {
     struct sim *s = *state;
@@ -275,7 +259,6 @@ int main(void)
         TEST(test_local_and_remote_calls_agree_and_only_remote_ones_are_encoded),
         TEST(test_the_frame_is_a_plain_call),
         TEST(test_a_request_may_have_more_members_but_needs_the_required_ones),
-        TEST(test_a_refusal_of_a_newer_call_means_an_earlier_version),
         TEST(test_silence_is_no_answer_and_a_late_call_is_not_sent),
         TEST(test_bytes_travel_both_ways),
         TEST(test_a_handler_may_answer_after_a_later_call),

@@ -10,7 +10,7 @@
 #include <stdio.h>
 #include <string.h>
 
-/* A catalog of an earlier version takes the command, and keeps the name. */
+/* Between two tries to change the name or the zone, which the catalog may refuse. */
 #define RENAME_NS UINT64_C(5000000000)
 
 struct interim_name {
@@ -148,12 +148,11 @@ enum membership_step membership_next(struct membership *ms, const struct catalog
         ms->is_new = ms->is_new || m->epoch > 0;
         return join_anew(ms, m, now_ns, command, why);
     }
-    /* A catalog of an earlier version has not noted that the node can have a copy of it. */
-    if (!ms->has_joined || (m->can_grow && !self->can_seat && catalog_url_is_open(ms->url))) {
+    if (!ms->has_joined) {
         return join_as(ms, self->name, command);
     }
     if (ms->zone != NULL && strcmp(self->zone, ms->zone) != 0 && now_ns >= ms->rename_ns) {
-        ms->rename_ns = now_ns + RENAME_NS; /* A catalog of an earlier version keeps no zone. */
+        ms->rename_ns = now_ns + RENAME_NS;
         return join_as(ms, self->name, command);
     }
     const bool is_interim = strcmp(self->name, interim_name(ms->name, ms->identity).text) == 0;

@@ -5,7 +5,6 @@
 #include "server/front/http/args.h"
 #include "server/front/http/form.h"
 #include "server/front/http/routes.h"
-#include "server/service/operation_id.h"
 #include "wire/streams.h"
 
 #include <assert.h>
@@ -81,13 +80,10 @@ void rest_take_write_id(struct rest_call *call)
     if (!http_request_field(call->req, "Idempotency-Key", &key) || key.len == 0) {
         return;
     }
-    const struct slice target = call->req->target;
     const struct slice tenant = call->base.caller->tenant;
-    const bool is_former = operation_ids_are_former(call->base.gateway);
     for (uint64_t half = 0; half < 2; half++) {
         uint64_t h = hash64_seeded(tenant.data, tenant.len, half + tenant.len);
-        h = is_former ? hash64_seeded(target.data, target.len, h + target.len)
-                      : hash_operation(call->req, h);
+        h = hash_operation(call->req, h);
         h = hash64_seeded(key.data, key.len, h + key.len);
         memcpy(call->write_id + 8 * half, &h, sizeof(h));
     }

@@ -116,8 +116,6 @@ enum shoal_err rest_update_collection(struct rest_call *call)
 /* One that is not there is no error: the answer is false. */
 enum shoal_err rest_delete_collection(struct rest_call *call)
 {
-    /* A refused drop must leave the sources in place. */
-    TRY(gateway_check_drop(call->base.gateway, call->base.names[0], &call->base.why));
     TRY(MODULE_HOOK(drop, &call->base, call->base.names[0], SLICE_LIT("")));
     const enum shoal_err rc = gateway_delete_collection(
         call->base.gateway, call->base.names[0], call->base.ctx.deadline_ns, &call->base.why);

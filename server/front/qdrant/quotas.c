@@ -2,7 +2,6 @@
 #include "base/json/json_literal.h"
 #include "base/json/json_view.h"
 #include "base/scope.h"
-#include "server/directory/directory_version.h"
 #include "server/directory/record_change.h"
 #include "server/front/http/routes.h"
 #include "server/front/qdrant/schemas.h"
@@ -61,7 +60,7 @@ static void ask_nodes(struct call *call, const struct catalog_map *m, const stru
     for (const struct catalog_node *n = m->nodes; n < m->nodes + m->nodes_len; n++) {
         struct slice answer;
         if (n->is_lost || !ask_node(call, m, n, &answer)) {
-            warning_set(warning, "node %s does not answer, or runs an earlier version", n->name);
+            warning_set(warning, "node %s does not answer", n->name);
         } else if (out != NULL) {
             json_numbered_row(&(struct json_rows){ out->w, &json_raw_type }, n->id, &answer);
         }
@@ -177,12 +176,6 @@ static enum shoal_err read_config(struct rest_call *call, struct json_value body
                          KV_BY(NULL, write_limits, &body));
 }
 
-static bool is_enabled(struct slice config)
-{
-    const struct slice on = SLICE_LIT("{\"enabled\":true");
-    return config.len > on.len && slice_equal(slice_make(config.data, on.len), on);
-}
-
 enum shoal_err rest_put_quotas(struct rest_call *call)
 {
     struct call *base = &call->base;
@@ -192,25 +185,18 @@ enum shoal_err rest_put_quotas(struct rest_call *call)
     struct warning warning = { .text = "" };
     TRY(rest_body(call, &body));
     TRY(read_config(call, body, &config, &warning));
-    const struct catalog_map *m = call_map(base);
-    TRY_ALLOC(m);
-    if (is_enabled(config) && !is_enabled(config_of(m)) &&
-        directory_require(d, CLUSTER_0_4, "quotas", &base->why) != SHOAL_OK) {
-        return SHOAL_EUNAVAILABLE;
-    }
     json_put_bool(&call->w, true);
     const enum shoal_err rc = slice_equal(config, NO_QUOTAS)
                                   ? record_delete(d, NODE_QUOTA_KIND, NODE_QUOTA_NAME, RECORD_ANY,
                                                   base->ctx.deadline_ns, &base->why)
                                   : record_put(d, NODE_QUOTA_KIND, NODE_QUOTA_NAME, config,
                                                RECORD_ANY, base->ctx.deadline_ns, &base->why);
-    /* There were none to turn off. A catalog that keeps no records has none either. */
-    if (rc == SHOAL_ENOTFOUND || (rc == SHOAL_EUNSUPPORTED && slice_equal(config, config_of(m)))) {
+    if (rc == SHOAL_ENOTFOUND) { /* There were none to turn off. */
         err_clear(&base->why);
         return tell(base, &warning);
     }
     TRY(rc);
-    m = call_map(base);
+    const struct catalog_map *m = call_map(base);
     TRY_ALLOC(m);
     ask_nodes(base, m, NULL, &warning);
     return tell(base, &warning);

@@ -2,6 +2,7 @@
 
 #include "base/scope.h"
 #include "query/collection.h"
+#include "server/catalog/migrate/catalog_migrate.h"
 #include "server/catalog/refusals.h"
 #include "server/catalog/zones_json.h"
 #include "shard/field/schema.h"
@@ -514,11 +515,6 @@ enum shoal_err settings_parse_earlier(struct json_value v, struct arena *arena,
 {
     const struct settings_reading reading = { .so_far = out, .is_stored = true };
     return read_body(v, &reading, arena, out, NULL, why);
-}
-
-void settings_put_earlier(struct json_writer *w, const struct collection_settings *s)
-{
-    json_put_record(w, &rest_settings_table, s);
 }
 
 /* --- changes ---------------------------------------------------------------------------------- */

@@ -22,8 +22,8 @@
 
 /* --- the receipt ------------------------------------------------------------------------------ */
 
-enum node_outcome { NODE_CLEAN, NODE_AWAY, NODE_TOO_OLD, NODE_UNFINISHED };
-static const char *const outcome_words[] = { "clean", "away", "too_old", "unfinished", NULL };
+enum node_outcome { NODE_CLEAN, NODE_AWAY, NODE_UNFINISHED };
+static const char *const outcome_words[] = { "clean", "away", "unfinished", NULL };
 static const struct json_type outcome_type = { JSON_WORD_TYPE(outcome_words) };
 
 struct node_receipt {
@@ -43,8 +43,7 @@ struct node_receipt {
 static const struct json_key node_keys[] = {
     { JSON_FIELD("name", struct node_receipt, name), .description = "The node's name." },
     { JSON_FIELD_AS("state", struct node_receipt, outcome, outcome_type),
-      .description = "`clean`: its replicas and its log contain no deleted data. `too_old`: its "
-                     "version cannot erase." },
+      .description = "`clean`: its replicas and its log contain no deleted data." },
     { JSON_FIELD_AS("reason", struct node_receipt, why.text, json_chars_type),
       .if_empty = JSON_LEFT_OUT, .description = "Why it has not finished." },
     { JSON_FIELD("will_erase", struct node_receipt, will_erase),
@@ -117,8 +116,7 @@ static void ask_node(void *nodes, size_t i)
                              .arena = &r->arena,
                              .deadline_ns = r->deadline_ns };
     const enum shoal_err rc = directory_rpc_node(d, r->node, r->gateway->node, &call, &r->why);
-    r->outcome = rc == SHOAL_OK ? NODE_CLEAN
-                                : (rc == SHOAL_EUNSUPPORTED ? NODE_TOO_OLD : NODE_UNFINISHED);
+    r->outcome = rc == SHOAL_OK ? NODE_CLEAN : NODE_UNFINISHED;
     if (r->outcome == NODE_UNFINISHED && r->why.text[0] == '\0') {
         (void)err_set(&r->why, rc, "%s", err_text(rc));
     } else if (r->outcome != NODE_UNFINISHED) {
@@ -149,7 +147,7 @@ static void settle_node(struct node_receipt *r, uint64_t deadline_ns, struct jso
 /* --- other copies ----------------------------------------------------------------------------- */
 
 /* A snapshot in which a collection sleeps is clean: the deletion has woken all that had the data,
- * and a shard is erased before it sleeps. That fails only on a node of an earlier version. */
+ * and a shard is erased before it sleeps. */
 static void list_stores(struct call *call, struct slice collection, bool are_nodes_clean,
                         uint64_t deadline_ns, struct json_writer *w)
 {

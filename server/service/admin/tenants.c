@@ -223,10 +223,6 @@ static enum shoal_err set_members(void *arg, struct catalog_tenant *t, struct er
     if (in->weight != 0) {
         t->weight = in->weight;
     }
-    if (in->zones.len > 0 && directory_require(call_directory(edit->call), CLUSTER_0_3, "zones",
-                                               &edit->call->why) != SHOAL_OK) {
-        return SHOAL_EUNAVAILABLE;
-    }
     TRY(call_zones_warn_of_unknown(edit->call, in->zones));
     t->zones = in->zones.data != NULL ? in->zones.data : t->zones;
     if (in->parent.data != NULL) {

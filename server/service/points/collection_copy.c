@@ -237,7 +237,6 @@ static enum shoal_err write_page(struct collection_copy *c, struct copy_part par
     TRY_ALLOC(ids);
     TRY_ALLOC(rows);
     TRY_ALLOC(payloads);
-    /* A gateway of an earlier release lets writes through, and they must stay. */
     struct op op = { .kind = OP_UPSERT,
                      .mode = OP_MODE_INSERT,
                      .points_len = (uint32_t)page->len,

@@ -95,9 +95,9 @@ static void test_a_worker_before_0_6_is_refused_by_name(void **state)
 {
     static const char *const cases[][2] = {
         { "{\"name\":\"g\",\"url\":\"tcp://127.0.0.1:1\"," MODEL "}",
-          "worker g runs a release before 0.5.0" },
+          "worker g runs a release before 0.6.0" },
         { "{\"name\":\"h\",\"release\":5,\"url\":\"tcp://127.0.0.1:1\"," MODEL "}",
-          "worker h runs release 0.5.0" },
+          "worker h runs a release before 0.6.0" },
     };
     struct fixture *f = *state;
     struct served_model m;
@@ -106,7 +106,7 @@ static void test_a_worker_before_0_6_is_refused_by_name(void **state)
         struct errbuf why = { 0 };
         assert_int_equal(json_parse(slice_from_str(cases[i][0]), &doc, NULL), SHOAL_OK);
         assert_int_equal(model_router_register(f->model_router, json_root(doc), &why),
-                         SHOAL_EUNSUPPORTED);
+                         SHOAL_EVALIDATION);
         assert_non_null(strstr(why.text, cases[i][1]));
         assert_int_equal(model_router_list(f->model_router, &m, 1), 0);
     }

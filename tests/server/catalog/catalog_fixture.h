@@ -83,7 +83,7 @@ static inline const struct catalog_collection *get(struct fixture *f, const char
 static inline void text_of(const struct catalog_map *m, struct buf *out)
 {
     buf_init(out, 1u << 20);
-    assert_int_equal(catalog_map_print(m, false, out), SHOAL_OK);
+    assert_int_equal(catalog_map_print(m, out), SHOAL_OK);
 }
 
 /* Whether the map survives being kept, and being copied. */

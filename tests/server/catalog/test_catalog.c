@@ -346,48 +346,50 @@ static void test_settings_nest_no_deeper_than_the_map_can_be_read(void **state)
     }
 }
 
-/* --- processes of earlier versions ------------------------------------------------------------ */
+/* --- data of earlier releases ----------------------------------------------------------------- */
 
-#define EARLIER \
-    "{\"vectors\":{\"size\":4,\"distance\":\"Dot\"},\"strict_mode_config\":{\"enabled\":true}}"
+#define PARAMS "\"params\":{\"vectors\":{\"size\":4,\"distance\":\"Dot\"}}"
+#define CONVERTED "{\"version\":4,\"given\":{\"vectors\":{\"dim\":4,\"distance\":\"Dot\"}}}"
 
-/* They take and give what the HTTP API was given. */
-static void test_commands_are_exchanged_with_earlier_versions(void **state)
+/* Replaces the fixture's settings in a text by what 0.1.0 kept: the body of the HTTP request. */
+static struct buf with_params(struct fixture *f, const char *text)
+{
+    struct buf old = buf_make(CATALOG_TEXT_MAX);
+    const char *at = strstr(text, "\"settings\":");
+    assert_non_null(at);
+    (void)buf_printf(&old, "%.*s" PARAMS "%s", (int)(at - text), text,
+                     at + strlen("\"settings\":") + strlen(get(f, "c")->settings));
+    return old;
+}
+
+static void test_a_command_in_a_log_of_0_1_is_replayed(void **state)
 {
     struct fixture *f = *state;
-    struct buf ours;
-    struct buf theirs;
-    struct catalog_create c = a_collection("c");
-    c.settings = SLICE_LIT("{\"version\":1,\"given\":{\"vectors\":{\"dim\":4,\"distance\":\"Dot\"},"
-                           "\"limits\":{\"enabled\":true}}}");
-    buf_init(&ours, CATALOG_COMMAND_MAX);
-    buf_init(&theirs, CATALOG_COMMAND_MAX);
+    struct buf ours = buf_make(CATALOG_COMMAND_MAX);
+    const struct catalog_create c = a_collection("d");
+    assert_int_equal(create(f, "c"), SHOAL_OK);
     assert_int_equal(catalog_command_create(&ours, &c), SHOAL_OK);
-    assert_int_equal(catalog_command_earlier(buf_slice(&ours), &theirs, &f->why), SHOAL_OK);
-    assert_non_null(strstr(buf_cstr(&theirs), "\"params\":" EARLIER));
-    assert_null(strstr(buf_cstr(&theirs), "settings"));
-    assert_int_equal(apply(f, &theirs), SHOAL_OK);
-    assert_true(slice_is(c.settings, get(f, "c")->settings));
+    struct buf old = with_params(f, buf_cstr(&ours));
+    assert_int_equal(apply(f, &old), SHOAL_OK);
+    assert_string_equal(get(f, "d")->settings, CONVERTED);
     buf_release(&ours);
 }
 
-static void test_maps_are_exchanged_with_earlier_versions(void **state)
+static void test_a_map_of_0_1_is_converted(void **state)
 {
     struct fixture *f = *state;
     struct catalog_map *m = NULL;
     struct buf text;
     assert_int_equal(create(f, "c"), SHOAL_OK);
-    buf_init(&text, 1u << 20);
-    assert_int_equal(catalog_map_print(f->map, true, &text), SHOAL_OK);
-    assert_non_null(strstr(buf_cstr(&text), "{\"version\":1,"));
-    assert_non_null(
-        strstr(buf_cstr(&text), "\"params\":{\"vectors\":{\"size\":4,\"distance\":\"Dot\"}}"));
-    assert_int_equal(catalog_map_parse(buf_slice(&text), &m, &f->why), SHOAL_OK);
-    assert_true(m->earlier); /* so commands for that catalog are translated */
-    assert_false(f->map->earlier);
-    assert_string_equal(m->collections[0]->settings, get(f, "c")->settings);
+    text_of(f->map, &text);
+    assert_memory_equal(buf_cstr(&text), "{\"version\":11,", strlen("{\"version\":11,"));
+    text.data[strlen("{\"version\":")] = ' ';
+    struct buf old = with_params(f, buf_cstr(&text));
+    assert_int_equal(catalog_map_parse(buf_slice(&old), &m, &f->why), SHOAL_OK);
+    assert_string_equal(m->collections[0]->settings, CONVERTED);
     catalog_map_unref(m);
     buf_release(&text);
+    buf_release(&old);
 }
 
 static void test_maps_of_other_forms_are_refused(void **state)
@@ -478,8 +480,8 @@ int main(void)
         CASE(test_malformed_commands_change_nothing),
         CASE(test_settings_nest_no_deeper_than_the_map_can_be_read),
         CASE(test_maps_of_other_forms_are_refused),
-        CASE(test_commands_are_exchanged_with_earlier_versions),
-        CASE(test_maps_are_exchanged_with_earlier_versions),
+        CASE(test_a_command_in_a_log_of_0_1_is_replayed),
+        CASE(test_a_map_of_0_1_is_converted),
         CASE(test_maps_without_an_indexing_threshold_are_read),
         CASE(test_each_failed_allocation_is_survived),
     };

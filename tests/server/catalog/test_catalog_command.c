@@ -94,7 +94,7 @@ static void test_a_map_with_a_nul_in_a_name_is_refused(void **state)
     SCOPED(buf_release) struct buf text = buf_make(CATALOG_TEXT_MAX);
     struct catalog_map *m = NULL;
     assert_int_equal(create(f, "a_XXXXXX"), SHOAL_OK);
-    assert_int_equal(catalog_map_print(f->map, false, &text), SHOAL_OK);
+    assert_int_equal(catalog_map_print(f->map, &text), SHOAL_OK);
     memcpy(strstr(buf_cstr(&text), "XXXXXX"), "\\u0000", 6);
     assert_int_equal(catalog_map_parse(buf_slice(&text), &m, NULL), SHOAL_ECORRUPT);
 }

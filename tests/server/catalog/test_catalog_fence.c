@@ -33,10 +33,10 @@ static void prepare(struct fixture *f, size_t replicas, bool keyed)
     assert_int_equal(join(f, "n2"), SHOAL_OK);
     assert_int_equal(join(f, "n3"), SHOAL_OK);
     run(f, catalog_command_create(blank(), &c));
-    (void)catalog_command_version(blank(), f->map->epoch);
+    (void)catalog_command_version(blank(), CLUSTER_VERSION_OWN, f->map->epoch);
     assert_int_equal(join(f, "n4"), SHOAL_OK);
     assert_int_equal(apply(f, &command), SHOAL_ECONFLICT);
-    run(f, catalog_command_version(blank(), f->map->epoch));
+    run(f, catalog_command_version(blank(), CLUSTER_VERSION_OWN, f->map->epoch));
 }
 
 static bool holds(void *answer, uint64_t shard)

@@ -302,7 +302,8 @@ static enum shoal_err reopen_changed(store_write_fn *change, struct errbuf *why)
     assert_int_not_equal(propose_create(c, "books"), SHOAL_OK); /* writes the index alone */
     struct catalog_map *map = catalog_map_get(c);
     buf_init(&whole, CATALOG_TEXT_MAX);
-    assert_int_equal(catalog_map_print(map, false, &whole), SHOAL_OK);
+    assert_int_equal(catalog_map_print(map, &whole), SHOAL_OK);
+    memcpy(whole.data + strlen("{\"version\":"), " 3", 2); /* a format that was kept whole */
     catalog_map_unref(map);
     catalog_close(c);
     log_store_close(log);

@@ -95,16 +95,6 @@ static const char *copies(const struct fixture *f)
     return text;
 }
 
-/* Earlier versions read a map of format 4, and refuse one of format 5. */
-static void assert_format(const struct fixture *f, const char *version)
-{
-    struct buf text;
-    buf_init(&text, 1u << 20);
-    assert_int_equal(catalog_map_print_rest(f->map, &text), SHOAL_OK);
-    assert_non_null(strstr(buf_cstr(&text), version));
-    buf_release(&text);
-}
-
 static int begin(void **state)
 {
     memset(is_down, 0, sizeof(is_down));
@@ -123,11 +113,9 @@ static void test_one_copy_becomes_three_and_five(void **state)
     add_process(f, 1);
     add_process(f, 2);
     assert_int_equal(settle(f, &k), 0);
-    assert_format(f, "\"version\":4,");
     add_process(f, 3);
     assert_int_equal(settle(f, &k), 1);
     assert_string_equal(copies(f), "n1 n2 n3");
-    assert_format(f, "\"version\":5,");
     add_process(f, 4);
     assert_int_equal(settle(f, &k), 0);
     add_process(f, 5);

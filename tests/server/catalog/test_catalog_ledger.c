@@ -187,7 +187,7 @@ static void test_only_copies_of_the_catalog_have_it(void **state)
     assert_int_equal(copy->ledger->sum, f->map->ledger->sum);
     catalog_map_unref(copy);
     buf_reset(&text);
-    assert_int_equal(catalog_map_print(f->map, false, &text), SHOAL_OK);
+    assert_int_equal(catalog_map_print(f->map, &text), SHOAL_OK);
     assert_int_equal(catalog_map_parse(buf_slice(&text), &copy, &f->why), SHOAL_OK);
     assert_null(copy->ledger);
     catalog_map_unref(copy);

@@ -83,35 +83,18 @@ static void test_records_are_bounded(void **state)
     assert_int_equal(put(f, "other", "b", "1", 0), SHOAL_OK);
 }
 
-static void assert_format(const struct fixture *f,
-                          enum shoal_err (*print)(const struct catalog_map *, struct buf *),
-                          const char *begin)
-{
-    struct buf text;
-    buf_init(&text, CATALOG_TEXT_MAX);
-    assert_int_equal(print(f->map, &text), SHOAL_OK);
-    assert_memory_equal(text.data, begin, strlen(begin));
-    buf_release(&text);
-}
-
-/* An earlier version must not be a copy that drops records, and can be one when they are gone. */
-static void test_the_format_is_new_only_while_there_are_records(void **state)
+static void test_the_state_for_another_copy_has_the_records(void **state)
 {
     struct fixture *f = *state;
     struct catalog_map *copy = NULL;
     struct buf text;
     assert_int_equal(put(f, "pin", "a", "1", 0), SHOAL_OK);
-    assert_format(f, catalog_map_print_rest, "{\"version\":10,");
-    assert_format(f, catalog_map_print_state, "{\"version\":10,");
     buf_init(&text, CATALOG_TEXT_MAX);
     assert_int_equal(catalog_map_print_state(f->map, &text), SHOAL_OK);
     assert_int_equal(catalog_map_parse(buf_slice(&text), &copy, &f->why), SHOAL_OK);
     assert_non_null(catalog_records_find(copy, "pin", SLICE_LIT("a")));
     catalog_map_unref(copy);
     buf_release(&text);
-    assert_int_equal(put(f, "pin", "a", "", RECORD_ANY), SHOAL_OK);
-    assert_format(f, catalog_map_print_rest, "{\"version\":4,");
-    assert_format(f, catalog_map_print_state, "{\"version\":3,");
 }
 
 int main(void)
@@ -121,7 +104,7 @@ int main(void)
                                         teardown),
         cmocka_unit_test_setup_teardown(test_each_kind_is_listed_apart_and_sorted, setup, teardown),
         cmocka_unit_test_setup_teardown(test_records_are_bounded, setup, teardown),
-        cmocka_unit_test_setup_teardown(test_the_format_is_new_only_while_there_are_records, setup,
+        cmocka_unit_test_setup_teardown(test_the_state_for_another_copy_has_the_records, setup,
                                         teardown),
     };
     return cmocka_run_group_tests_name("catalog_records", tests, NULL, NULL);

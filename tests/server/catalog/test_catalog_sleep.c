@@ -49,7 +49,6 @@ static void test_a_write_before_the_last_step_wins(void **state)
 {
     struct fixture *f = *state;
     assert_int_equal(create(f, "s"), SHOAL_OK);
-    assert_false(catalog_sleep_is_used(f->map));
     assert_int_equal(run(f, catalog_command_close(fresh(), NAME, get(f, "s")->revision, 7)),
                      SHOAL_OK);
     const uint64_t revision = f->value;

@@ -100,9 +100,9 @@ static void test_even_shards_are_as_if_they_were_never_split(void **state)
     struct fixture *f = *state;
     assert_int_equal(create(f, "s"), SHOAL_OK);
     split_whole(f, 1, 2);
-    assert_true(catalog_split_concerns(get(f, "s")));
+    assert_int_not_equal(get(f, "s")->shards[0].slots_end, 0);
     split_whole(f, 0, 2);
-    assert_false(catalog_split_concerns(get(f, "s")));
+    assert_int_equal(get(f, "s")->shards[0].slots_end, 0);
     assert_slots(f, 2, 2048, 3072);
 }
 

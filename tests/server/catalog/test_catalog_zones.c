@@ -179,18 +179,6 @@ static void test_a_node_changes_its_zone_only_without_such_replicas(void **state
     assert_string_equal(catalog_map_node(f->map, HOME_A)->zone, "cloud");
 }
 
-/* Released versions know the formats up to 9. */
-static void test_a_map_with_zones_has_a_format_that_earlier_versions_refuse(void **state)
-{
-    const struct fixture *f = *state;
-    for (int earlier = 0; earlier < 2; earlier++) {
-        struct buf text;
-        assert_int_equal(catalog_map_print(f->map, earlier, begin(&text)), SHOAL_OK);
-        assert_non_null(strstr(buf_cstr(&text), "{\"version\":10,"));
-        buf_release(&text);
-    }
-}
-
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup_zones, teardown)
 
 int main(void)
@@ -200,7 +188,6 @@ int main(void)
         TEST(test_no_move_plan_or_split_leads_outside),
         TEST(test_narrowed_zones_move_the_replicas_even_when_cancelled),
         TEST(test_a_node_changes_its_zone_only_without_such_replicas),
-        TEST(test_a_map_with_zones_has_a_format_that_earlier_versions_refuse),
     };
     return cmocka_run_group_tests_name("catalog_zones", tests, NULL, NULL);
 }

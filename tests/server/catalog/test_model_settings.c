@@ -6,12 +6,13 @@
 
 #include <cmocka.h>
 
+#include "server/catalog/migrate/catalog_migrate.h"
 #include "server/catalog/settings.h"
 #include "server/front/qdrant/settings.h"
 
 #include <string.h>
 
-#define STORED(members) "{\"version\":1,\"given\":{" members "}}"
+#define STORED(members) "{\"version\":4,\"given\":{" members "}}"
 
 static void parse(const char *text, struct arena *arena, struct collection_settings *out)
 {
@@ -29,13 +30,13 @@ static void assert_stored(const struct collection_settings *s, const char *expec
     buf_release(&text);
 }
 
-static void test_settings_of_earlier_versions_stay_as_they_are(void **state)
+static void test_settings_of_an_earlier_version_are_written_in_the_present_one(void **state)
 {
     const char *text = STORED("\"embedder\":\"e\"");
     struct arena arena;
     struct collection_settings s;
     (void)state;
-    parse(text, &arena, &s);
+    parse("{\"version\":1,\"given\":{\"embedder\":\"e\"}}", &arena, &s);
     assert_false(s.local_only);
     assert_null(s.embedder_config);
     assert_stored(&s, text);
@@ -98,7 +99,7 @@ static void test_any_local_only_that_an_earlier_version_kept_opens(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_settings_of_earlier_versions_stay_as_they_are),
+        cmocka_unit_test(test_settings_of_an_earlier_version_are_written_in_the_present_one),
         cmocka_unit_test(test_new_members_are_stored_with_the_mark),
         cmocka_unit_test(test_any_local_only_that_an_earlier_version_kept_opens),
         cmocka_unit_test(test_any_chunk_words_that_an_earlier_version_kept_opens),

@@ -364,7 +364,7 @@ static void test_a_second_cancel_changes_nothing(void **state)
     assert_int_equal(cancel(f), SHOAL_OK);
     assert_int_equal(cancel(f), SHOAL_OK);
     assert_int_equal(catalog_shard_step(&get(f, "r")->shards[0]).from, from);
-    f->map->cluster_version = CLUSTER_0_5;
+    f->map->cluster_version = CLUSTER_VERSION_OWN;
     for (int i = 0; i < 4; i++) {
         assert_int_equal(cancel(f), SHOAL_OK);
         assert_int_equal(catalog_shard_step(&get(f, "r")->shards[0]).to, from);
@@ -385,7 +385,7 @@ static void test_repairs_overtake_a_move_one_at_a_time(void **state)
     move_first_shard(f, from, 4);
     assert_int_equal(mark(f, lost, CATALOG_MARK_LOST, true), SHOAL_OK);
     assert_false(catalog_shard_moves(&get(f, "small")->shards[0]));
-    f->map->cluster_version = CLUSTER_0_5;
+    f->map->cluster_version = CLUSTER_VERSION_OWN;
     assert_int_equal(mark(f, lost, CATALOG_MARK_LOST, true), SHOAL_OK);
     assert_true(catalog_shard_moves(&get(f, "small")->shards[0]));
     assert_int_equal(cancel(f), SHOAL_OK);

@@ -8,6 +8,7 @@
 
 #include "server/collection/resolve.h"
 #include "server/front/qdrant/settings.h"
+#include "server/front/qdrant/settings_tables.h"
 #include "tests/support/heap.h"
 
 #include <string.h>
@@ -71,7 +72,7 @@ static enum shoal_err patch(const char *given, const char *change, struct buf *o
         goto done;
     }
     json_writer_init(&w, out);
-    settings_put_earlier(&w, &kept);
+    json_put_record(&w, &rest_settings_table, &kept);
     rc = out->failed;
 done:
     json_free(old);
@@ -348,7 +349,7 @@ static void test_a_level_of_effort_stands_for_ef_construct(void **state)
     struct catalog_create c;
     (void)state;
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
-        assert_int_equal(resolve(cases[i].given, &c), 1);
+        assert_int_equal(resolve(cases[i].given, &c), 4);
         assert_int_equal(c.options.spaces[0].ef_construction, cases[i].effort);
         assert_int_equal(c.options.spaces[0].index, cases[i].effort > 0 ? INDEX_HNSW : INDEX_AUTO);
     }
@@ -357,18 +358,18 @@ static void test_a_level_of_effort_stands_for_ef_construct(void **state)
 #define BITS8 "\"quantization_config\":{\"turbo\":{\"bits\":\"bits8\"}}"
 #define VECTOR_WITH(more) "{\"vectors\":{\"size\":4,\"distance\":\"Dot\"," more "}}"
 
-static void test_only_what_earlier_versions_cannot_keep_to_is_closed_to_them(void **state)
+static void test_all_settings_are_written_in_one_format(void **state)
 {
     struct catalog_create c;
     (void)state;
-    assert_int_equal(resolve("{" V "," BITS8 "}", &c), 3);
+    assert_int_equal(resolve("{" V "," BITS8 "}", &c), 4);
     assert_int_equal(c.options.spaces[0].codec, INDEX_CODEC_SQ8);
-    assert_int_equal(resolve(VECTOR_WITH(BITS8), &c), 3);
-    assert_int_equal(resolve(VECTOR_WITH("\"datatype\":\"turbo8\""), &c), 3);
-    assert_int_equal(resolve(VECTOR_WITH("\"datatype\":\"turbo4\""), &c), 1);
-    assert_int_equal(resolve("{\"strict_mode_config\":{\"require_tenant_filter\":true}}", &c), 3);
-    assert_int_equal(resolve("{\"strict_mode_config\":{\"require_tenant_filter\":false}}", &c), 1);
-    assert_int_equal(resolve("{\"id_tracker\":{},\"rescoring_strategy\":\"by_shard\"}", &c), 1);
+    assert_int_equal(resolve(VECTOR_WITH(BITS8), &c), 4);
+    assert_int_equal(resolve(VECTOR_WITH("\"datatype\":\"turbo8\""), &c), 4);
+    assert_int_equal(resolve(VECTOR_WITH("\"datatype\":\"turbo4\""), &c), 4);
+    assert_int_equal(resolve("{\"strict_mode_config\":{\"require_tenant_filter\":true}}", &c), 4);
+    assert_int_equal(resolve("{\"strict_mode_config\":{\"require_tenant_filter\":false}}", &c), 4);
+    assert_int_equal(resolve("{\"id_tracker\":{},\"rescoring_strategy\":\"by_shard\"}", &c), 4);
 }
 
 int main(void)
@@ -387,7 +388,7 @@ int main(void)
         CASE(test_texts_of_another_form_are_refused),
         CASE(test_each_failed_allocation_is_survived),
         CASE(test_a_level_of_effort_stands_for_ef_construct),
-        CASE(test_only_what_earlier_versions_cannot_keep_to_is_closed_to_them),
+        CASE(test_all_settings_are_written_in_one_format),
     };
 #undef CASE
     return cmocka_run_group_tests_name("settings", tests, NULL, NULL);

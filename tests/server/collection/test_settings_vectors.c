@@ -9,6 +9,7 @@
 #include "server/collection/collection_change.h"
 #include "server/collection/resolve.h"
 #include "server/front/qdrant/settings.h"
+#include "server/front/qdrant/settings_tables.h"
 
 #include <string.h>
 
@@ -34,7 +35,7 @@ static enum shoal_err change(const char *given, const char *name, const char *co
     const enum shoal_err rc = config == NULL ? rest_drop_vector(&v.name, &s, &arena, why)
                                              : rest_add_vector(&v, &s, &arena, why);
     json_writer_init(&w, out);
-    settings_put_earlier(&w, &s);
+    json_put_record(&w, &rest_settings_table, &s);
     json_free(old);
     json_free(new);
     arena_release(&arena);
@@ -85,7 +86,7 @@ static void test_the_vector_and_the_name_of_an_embedder_stand_first(void **state
     json_writer_init(&w, &out);
     assert_int_equal(rest_settings_read_for_embedder(json_root(body), "m", 2, &arena, &s, NULL),
                      SHOAL_OK);
-    settings_put_earlier(&w, &s);
+    json_put_record(&w, &rest_settings_table, &s);
     assert_string_equal(buf_cstr(&out),
                         "{\"vectors\":" TWO
                         ",\"embedder\":\"m\",\"shard_number\":2,\"metadata\":null}");

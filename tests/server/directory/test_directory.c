@@ -77,7 +77,7 @@ static struct transport_reply *reply_map(uint64_t trace_id)
 {
     struct buf text;
     buf_init(&text, CATALOG_TEXT_MAX);
-    assert_int_equal(catalog_map_print(world.map, false, &text), SHOAL_OK);
+    assert_int_equal(catalog_map_print(world.map, &text), SHOAL_OK);
     struct transport_reply *r = reply_json(trace_id, buf_slice(&text));
     buf_release(&text);
     return r;
@@ -339,13 +339,15 @@ static int begin(void **state)
     struct buf command;
     struct catalog_group g = { .cluster = 1, .seats = { .replicas_len = 3, .members = 3 } };
     (void)state;
-    world = (struct world){ .transport = { .ops = &ops }, .leader = 'a' };
+    world =
+        (struct world){ .transport = { .ops = &ops }, .leader = 'a', .gossip = "{\"release\":7}" };
     live_before = test_heap_live();
     mutex_init(&world.mutex);
     assert_int_equal(catalog_map_new(&world.map), SHOAL_OK);
     add_node("a");
     add_node("b");
     add_node("c");
+    world.map->cluster_version = CLUSTER_VERSION_OWN;
     for (size_t i = 0; i < 3; i++) {
         g.seats.replicas[i] = (struct catalog_replica){ .node = i + 1, .member = i + 1 };
     }
@@ -484,53 +486,69 @@ static void upgrade(struct directory *d, const char *gossip)
     directory_gossip(d);
 }
 
-static void test_earlier_nodes_are_known_until_the_last_is_upgraded(void **state)
+static uint32_t recorded(void)
+{
+    SCOPED_LOCK(&world.mutex);
+    return world.map->cluster_version;
+}
+
+static uint32_t raise_as_leader(struct directory *d)
+{
+    assert_int_equal(directory_raise_version(d, true, in(60 * SECONDS), NULL), SHOAL_OK);
+    return recorded();
+}
+
+static void test_nothing_is_changed_beside_a_node_below_the_floor(void **state)
 {
     (void)state;
+    const char *const older[] = { NULL, "{}", "{\"release\":5}" };
+    world.map->cluster_version = 0;
+    world.gossip = NULL;
     struct directory *d = open_directory("tcp://a", NULL);
-    assert_int_equal(directory_wait(d, 0, in(60 * SECONDS)), SHOAL_OK);
-    assert_int_equal(directory_version(d), CLUSTER_0_2);
-    assert_int_equal(
-        record_put(d, "pin", SLICE_LIT("a"), SLICE_LIT("1"), 0, in(60 * SECONDS), NULL),
-        SHOAL_EUNSUPPORTED);
-    directory_gossip(d);
-    die('c');
-    upgrade(d, "{}");
-    assert_int_equal(directory_version(d), CLUSTER_0_2);
-    die(0);
-    until(directory_version(d) == CLUSTER_0_3);
-    upgrade(d, "{\"level\":3}");
-    until(directory_version(d) == CLUSTER_0_4);
-    struct errbuf why = { 0 };
-    assert_int_equal(directory_require(d, CLUSTER_0_5, "it", &why), SHOAL_EUNAVAILABLE);
-    assert_non_null(strstr(why.text, "node a runs an earlier version"));
-    assert_false(directory_may_raise_version(d, world.map));
-    upgrade(d, "{\"release\":5}");
-    until(directory_version(d) == CLUSTER_0_5);
-    assert_false(directory_may_raise_version(d, world.map));
-    upgrade(d, "{\"release\":7}");
-    until(directory_may_raise_version(d, world.map));
-    die('c');
-    until(!directory_may_raise_version(d, world.map));
-    die(0);
-    directory_note_release(d, CLUSTER_0_4, "worker w");
-    assert_false(directory_may_raise_version(d, world.map));
+    for (size_t i = 0; i < sizeof(older) / sizeof(older[0]); i++) {
+        struct errbuf why = { 0 };
+        upgrade(d, older[i]);
+        assert_int_equal(
+            record_put(d, "pin", SLICE_LIT("a"), SLICE_LIT("1"), 0, in(60 * SECONDS), &why),
+            SHOAL_EVALIDATION);
+        assert_non_null(strstr(why.text, "node a at tcp://a runs a release before 0.6.0"));
+        assert_int_equal(recorded(), 0);
+        assert_int_equal(directory_version(d), CLUSTER_VERSION_FLOOR);
+    }
+    assert_int_equal(directory_check_release(5, "worker w", NULL), SHOAL_EVALIDATION);
     directory_close(d);
 }
 
-static void test_a_recorded_version_is_raised_by_the_next_upgrade(void **state)
+static void test_the_floor_is_recorded_without_a_dead_node_and_this_release_is_not(void **state)
 {
     (void)state;
-    world.map->cluster_version = CLUSTER_0_5;
+    world.map->cluster_version = 0;
+    world.dead = 'c';
+    struct directory *d = open_directory("tcp://a", NULL);
+    assert_int_equal(propose_create(d, "one", in(60 * SECONDS)), SHOAL_OK);
+    assert_int_equal(recorded(), CLUSTER_VERSION_FLOOR);
+    assert_int_equal(raise_as_leader(d), CLUSTER_VERSION_FLOOR);
+    die(0);
+    until(raise_as_leader(d) == CLUSTER_VERSION_OWN);
+    assert_int_equal(directory_version(d), CLUSTER_VERSION_OWN);
+    directory_close(d);
+}
+
+static void test_this_release_is_recorded_only_when_all_processes_have_it(void **state)
+{
+    (void)state;
+    struct errbuf why = { 0 };
+    world.map->cluster_version = CLUSTER_0_6;
+    world.gossip = "{\"release\":6}";
     struct directory *d = open_directory("tcp://a", NULL);
     assert_int_equal(directory_wait(d, 0, in(60 * SECONDS)), SHOAL_OK);
-    upgrade(d, "{\"release\":5}");
-    assert_false(directory_may_raise_version(d, world.map));
+    directory_gossip(d);
+    assert_int_equal(raise_as_leader(d), CLUSTER_0_6);
+    assert_int_equal(directory_require(d, CLUSTER_0_7, "it", &why), SHOAL_EUNAVAILABLE);
+    assert_non_null(strstr(why.text, "the cluster is still being upgraded"));
+    directory_note_release(d, CLUSTER_0_6, "gateway g");
     upgrade(d, "{\"release\":7}");
-    until(directory_may_raise_version(d, world.map));
-    assert_int_equal(directory_version(d), CLUSTER_0_5);
-    directory_note_release(d, CLUSTER_0_5, "gateway g");
-    assert_false(directory_may_raise_version(d, world.map));
+    assert_int_equal(raise_as_leader(d), CLUSTER_0_6);
     directory_close(d);
 }
 
@@ -577,12 +595,14 @@ int main(void)
         cmocka_unit_test_setup_teardown(test_a_change_whose_answer_was_lost_is_made_once, begin,
                                         end),
         cmocka_unit_test_setup_teardown(test_without_a_leader_a_change_fails_in_time, begin, end),
-        cmocka_unit_test_setup_teardown(test_a_recorded_version_is_raised_by_the_next_upgrade,
-                                        begin, end),
+        cmocka_unit_test_setup_teardown(
+            test_this_release_is_recorded_only_when_all_processes_have_it, begin, end),
+        cmocka_unit_test_setup_teardown(
+            test_the_floor_is_recorded_without_a_dead_node_and_this_release_is_not, begin, end),
         cmocka_unit_test_setup_teardown(
             test_a_change_is_made_after_a_partition_has_left_connections_dead, begin, end),
         cmocka_unit_test_setup_teardown(test_the_next_start_knows_the_copies, begin, end),
-        cmocka_unit_test_setup_teardown(test_earlier_nodes_are_known_until_the_last_is_upgraded,
+        cmocka_unit_test_setup_teardown(test_nothing_is_changed_beside_a_node_below_the_floor,
                                         begin, end),
         cmocka_unit_test_setup_teardown(test_it_sleeps_again_after_another_process_has_watched_it,
                                         begin, end),
