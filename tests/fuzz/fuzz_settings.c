@@ -1,7 +1,9 @@
 /* Any text as the settings of a collection: in the catalog's own form, in the API's, and as a
  * change. None may crash, and what is understood is shown as it was given after it was kept. */
+#include "server/catalog/migrate/catalog_migrate.h"
 #include "server/collection/resolve.h"
 #include "server/front/qdrant/settings.h"
+#include "server/front/qdrant/settings_tables.h"
 
 #include <stdint.h>
 #include <stdlib.h>
@@ -29,7 +31,7 @@ static struct buf api_form(const struct collection_settings *s)
     struct json_writer w;
     buf_init(&text, SETTINGS_ARENA_MAX);
     json_writer_init(&w, &text);
-    settings_put_earlier(&w, s);
+    json_put_record(&w, &rest_settings_table, s);
     check(text.failed == SHOAL_OK);
     return text;
 }
