@@ -285,12 +285,14 @@ static enum shoal_err lay_out(struct planner *p)
 static void append_calls(const struct layout_facts *facts, struct buf *out)
 {
     static const char root[] = "\nroot ::= ";
-    const char *at = memmem(facts->grammar.data, facts->grammar.len, root, strlen(root));
-    const size_t before = at == NULL ? facts->grammar.len : (size_t)(at + 1 - facts->grammar.data);
-    (void)buf_append(out, facts->grammar.data, before);
-    if (at != NULL) {
+    const struct slice rules = facts->grammar;
+    const char *line_end = memmem(rules.data, rules.len, root, strlen(root));
+    const size_t later = line_end == NULL ? rules.len : (size_t)(line_end + 1 - rules.data);
+    const size_t before = slice_begins(rules, root + 1) ? 0 : later;
+    (void)buf_append(out, rules.data, before);
+    if (before < rules.len) {
         (void)buf_append_str(out, "calls-");
-        (void)buf_append(out, at + 1, facts->grammar.len - before);
+        (void)buf_append(out, rules.data + before, rules.len - before);
     }
     if (!facts->is_lazy) { /* Of two rules with one name the later counts. */
         (void)buf_append_str(out, "\n" CALLS_RULE " ::= tool-call\n");

@@ -13,6 +13,8 @@ extern "C" {
 }
 #pragma GCC diagnostic pop
 
+#include <algorithm>
+#include <iterator>
 #include <memory>
 #include <mutex>
 #include <new>
@@ -83,6 +85,68 @@ text_list list_of(const std::vector<std::string> &texts, std::vector<slice> &roo
         room.push_back(slice_of(text));
     }
     return { room.data(), room.size() };
+}
+
+// Returns each of the words with each text behind it that the start of a trigger rule matches.
+std::vector<std::string> extend_words(const common_peg_arena &arena, common_peg_parser_id id,
+                                      std::vector<std::string> words)
+{
+    const common_peg_parser_variant &parser = arena.get(id);
+    if (const auto *literal = std::get_if<common_peg_literal_parser>(&parser)) {
+        for (std::string &word : words) {
+            word += literal->literal;
+        }
+    } else if (const auto *sequence = std::get_if<common_peg_sequence_parser>(&parser)) {
+        for (const common_peg_parser_id child : sequence->children) {
+            words = extend_words(arena, child, std::move(words));
+        }
+    } else if (const auto *choice = std::get_if<common_peg_choice_parser>(&parser)) {
+        std::vector<std::string> all;
+        for (const common_peg_parser_id child : choice->children) {
+            std::ranges::move(extend_words(arena, child, words), std::back_inserter(all));
+        }
+        return all;
+    } else if (const auto *tag = std::get_if<common_peg_tag_parser>(&parser)) {
+        return extend_words(arena, tag->child, std::move(words));
+    } else {
+        const common_peg_parser_id child = std::get<common_peg_atomic_parser>(parser).child;
+        return extend_words(arena, child, std::move(words));
+    }
+    return words;
+}
+
+// Some formats have a grammar that scans the whole answer for the starts of calls. A required call,
+// or calls beside JSON, need rules for the calls alone. So such a grammar becomes a lazy one, with
+// the starts for triggers. That is impossible if a start begins within the prompt.
+void make_lazy(chat_layout &layout)
+{
+    common_chat_params &params = layout.params;
+    common_peg_arena &arena = layout.parser.parser;
+    std::vector<common_peg_rule_parser *> rules;
+    std::vector<common_grammar_trigger> triggers;
+    for (common_peg_parser_id id = 0; id < arena.size(); id++) {
+        auto *rule = std::get_if<common_peg_rule_parser>(&arena.get(id));
+        if (rule == nullptr || rule->start == COMMON_PEG_INVALID_PARSER_ID) {
+            continue;
+        }
+        rules.push_back(rule);
+        for (const std::string &word : extend_words(arena, rule->start, { "" })) {
+            if (!params.generation_prompt.empty() && word.starts_with(params.generation_prompt)) {
+                return;
+            }
+            triggers.push_back({ COMMON_GRAMMAR_TRIGGER_TYPE_WORD, word });
+        }
+    }
+    if (rules.empty()) {
+        return;
+    }
+    for (common_peg_rule_parser *rule : rules) {
+        rule->start = COMMON_PEG_INVALID_PARSER_ID;
+    }
+    params.grammar = build_grammar(
+        [&](const common_grammar_builder &builder) { arena.build_grammar(builder, true); });
+    params.grammar_lazy = true;
+    params.grammar_triggers = std::move(triggers);
 }
 
 void describe(chat_layout &layout)
@@ -225,6 +289,9 @@ shoal_err llama_common__apply(const jinja_template *t, const layout_request *req
         auto layout = std::make_unique<chat_layout>();
         layout->params = common_chat_templates_apply(t->templates.get(), inputs);
         layout->parser.parser = std::move(layout->params.parser);
+        if (!request->requires_call) {
+            make_lazy(*layout);
+        }
         describe(*layout);
         *out = layout.release();
     });

@@ -17,6 +17,18 @@
     "</call>{% endfor %}<|im_end|>{% endfor %}{% if add_generation_prompt "                     \
     "%}<|im_start|>assistant\n"                                                                 \
     "{% if not enable_thinking %}<think></think>{% endif %}{% endif %}"
+#define WITH_TAGS                                                                  \
+    "{% for t in tools %}{{ t.function.name }}{% endfor %}"                        \
+    "{% for m in messages %}<|im_start|>{{ m.role }}\n{{ m.content }}"             \
+    "{% for c in m.tool_calls %}<tool_call>\n<function={{ c.function.name }}>\n"   \
+    "{% for k, v in c.function.arguments | items %}<parameter={{ k }}>\n{{ v }}\n" \
+    "</parameter>\n{% endfor %}</function>\n</tool_call>{% endfor %}<|im_end|>"    \
+    "{% endfor %}{% if add_generation_prompt %}<|im_start|>assistant\n{% endif %}"
+#define LIKE_GEMMA                                                                           \
+    "{% for t in tools %}{{ t.function.name }}{% endfor %}"                                  \
+    "{% for m in messages %}<|turn>{{ m.role }}\n{{ m.content }}{% for c in m.tool_calls %}" \
+    "{{ '<|tool_call>call:' }}{{ c.function.name }}{{ c.function.arguments }}<tool_call|>"   \
+    "{% endfor %}<turn|>\n{% endfor %}{% if add_generation_prompt %}<|turn>model\n{% endif %}"
 #define ALWAYS_THINKS                                                                      \
     "{% for m in messages %}<|im_start|>{{ m.role }}\n{% if m.reasoning_content %}<think>" \
     "{{ m.reasoning_content }}</think>{% endif %}{{ m.content }}<|im_end|>{% endfor %}"    \
@@ -284,23 +296,57 @@ static void test_strict_tools_are_generic_where_arguments_stand_between_tags(voi
     struct scripted_model tagged;
     struct chat_tool strict = tools[0];
     struct generator_request request = { MESSAGES(hello), .tools = { .list = &strict, .len = 1 } };
-    scripted_open(&tagged,
-                  "{% for t in tools %}{{ t.function.name }}{% endfor %}"
-                  "{% for m in messages %}<|im_start|>{{ m.role }}\n{{ m.content }}"
-                  "{% for c in m.tool_calls %}<tool_call>\n<function={{ c.function.name }}>\n"
-                  "{% for k, v in c.function.arguments | items %}<parameter={{ k }}>\n{{ v }}\n"
-                  "</parameter>\n{% endfor %}</function>\n</tool_call>{% endfor %}<|im_end|>"
-                  "{% endfor %}{% if add_generation_prompt %}<|im_start|>assistant\n{% endif %}",
-                  1);
+    scripted_open(&tagged, WITH_TAGS, 1);
     scripted_run(&tagged, request,
                  "<tool_call>\n<function=get>\n<parameter=n>\n4\n</parameter>\n</function>\n"
                  "</tool_call>",
                  &o);
     assert_string_equal(o.calls.data, "get {\"n\":4}");
+    assert_null(strstr(o.prompt.data, GENERIC_CALL_BEGIN));
     strict.is_strict = true;
     scripted_run(&tagged, request, "<tool_call>{\"name\": \"get\", \"arguments\": {\"n\": 4}}", &o);
     assert_string_equal(o.calls.data, "get {\"n\": 4}");
     scripted_close(&tagged);
+}
+
+static void test_calls_that_are_no_json_keep_their_format(void **state)
+{
+    (void)state;
+    static const char *const formats[][3] = {
+        { WITH_TAGS, "<tool_call>\n<function=write>\n<parameter=text>\n",
+          "\n</parameter>\n</function>\n</tool_call>" },
+        { LIKE_GEMMA, "<|tool_call>call:write{text:<|\"|>", "<|\"|>}<tool_call|>" },
+    };
+    const struct chat_tool tool = {
+        .name = SLICE_LIT("write"),
+        .parameters = SLICE_LIT("{\"properties\": {\"text\": {\"type\": \"string\"}}, "
+                                "\"required\": [\"text\"]}"),
+    };
+    struct generator_request request = { MESSAGES(hello), .max_tokens = 3000,
+                                         .tools = { .list = &tool, .len = 1 } };
+    char script[3000];
+    char expected[3000];
+    (void)snprintf(expected, sizeof(expected), "write {\"text\":\"a%02499d\"}", 0);
+    for (size_t i = 0; i < sizeof(formats) / sizeof(*formats); i++) {
+        struct scripted_model m;
+        scripted_open(&m, formats[i][0], 1);
+        (void)snprintf(script, sizeof(script), "%sa%02499d%s", formats[i][1], 0, formats[i][2]);
+        for (int must = 0; must < 2; must++) {
+            request.tools.choice = must ? TOOL_CHOICE_REQUIRED : TOOL_CHOICE_AUTO;
+            scripted_run(&m, request, script, &o);
+            assert_string_equal(o.calls.data, expected);
+            assert_int_equal(o.text.len, 0);
+            assert_int_equal(o.finish, FINISH_TOOL_CALLS);
+        }
+        /* A required call comes at once, and without one the text is free. */
+        scripted_run(&m, request, "No <tool.", &o);
+        assert_int_equal(o.text.len, 0);
+        assert_has(o.calls.data, "write");
+        request.tools.choice = TOOL_CHOICE_AUTO;
+        scripted_run(&m, request, "No <tool.", &o);
+        assert_string_equal(o.text.data, "No <tool.");
+        scripted_close(&m);
+    }
 }
 
 static void test_with_tools_and_a_format_it_is_a_call_or_json(void **state)
@@ -432,6 +478,7 @@ int main(void)
         cmocka_unit_test(test_text_that_looks_like_the_beginning_of_a_call_is_kept),
         cmocka_unit_test(test_a_model_that_babbles_makes_valid_calls),
         cmocka_unit_test(test_strict_tools_are_generic_where_arguments_stand_between_tags),
+        cmocka_unit_test(test_calls_that_are_no_json_keep_their_format),
         cmocka_unit_test(test_with_tools_and_a_format_it_is_a_call_or_json),
         cmocka_unit_test(test_results_are_text_for_a_template_without_tools),
         cmocka_unit_test(test_thoughts_are_switched_off_or_left_out),
