@@ -14,6 +14,7 @@ foreach(source IN LISTS benches)
     add_dependencies(benches ${name})
     set_target_properties(${name} PROPERTIES RUNTIME_OUTPUT_DIRECTORY "${CMAKE_BINARY_DIR}/bench")
 endforeach()
+target_link_libraries(bench_grammar PRIVATE Shoal::llama)
 target_link_libraries(bench_outline PRIVATE shoal_extract_kinds)
 target_link_libraries(bench_outputs PRIVATE Shoal::llama) # It reads tokens and logits.
 target_link_libraries(bench_scheduler PRIVATE shoal_models)
