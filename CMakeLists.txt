@@ -1,5 +1,7 @@
 cmake_minimum_required(VERSION 4.4)
 project(shoal VERSION 0.7.0 DESCRIPTION "Distributed vector search engine for RAG" LANGUAGES C CXX)
+# The number in libshoal's soname. It rises with each change that breaks the ABI of client/shoal.h.
+set(SHOAL_ABI 1)
 
 list(APPEND CMAKE_MODULE_PATH "${CMAKE_CURRENT_SOURCE_DIR}/cmake")
 include(GNUInstallDirs)

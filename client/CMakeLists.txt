@@ -36,8 +36,8 @@ function(shoal_client_library target output)
     add_library(${target} SHARED ${ARG_UNPARSED_ARGUMENTS} $<TARGET_OBJECTS:client_common>)
     set_target_properties(${target} PROPERTIES
         OUTPUT_NAME ${output}
-        VERSION ${PROJECT_VERSION}
-        SOVERSION ${PROJECT_VERSION_MAJOR}
+        VERSION ${SHOAL_ABI}.${PROJECT_VERSION}
+        SOVERSION ${SHOAL_ABI}
         LINK_DEPENDS "${map}"
         LINKER_LANGUAGE CXX
         EXPORT_NAME ${output}

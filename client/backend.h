@@ -68,10 +68,10 @@ enum shoal_err backend_remote_dial(const char *url, const struct transport_tls *
                                    const struct clock *clock, struct backend **out,
                                    struct errbuf *why);
 /* `dir` is what follows "file://". In libshoal this answers SHOAL_EUNSUPPORTED; the library with
- * the engine answers for real. `models` and `generator` may be NULL. */
-enum shoal_err backend_embedded_open(const char *dir, const struct shoal_models *models,
-                                     const char *generator, const struct clock *clock,
-                                     struct backend **out, struct errbuf *why);
+ * the engine answers for real. */
+enum shoal_err backend_embedded_open(const char *dir, const struct shoal_options *options,
+                                     const struct clock *clock, struct backend **out,
+                                     struct errbuf *why);
 /* `url` is the whole address, http:// or https://, with the files of TLS, and is copied.
  * In libshoal this answers SHOAL_EUNSUPPORTED. */
 enum shoal_err backend_http_open(const char *url, struct backend **out, struct errbuf *why);

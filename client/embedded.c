@@ -296,9 +296,9 @@ static void be_quiet(void)
     log_setup(&config);
 }
 
-enum shoal_err backend_embedded_open(const char *dir, const struct shoal_models *models,
-                                     const char *generator, const struct clock *clock,
-                                     struct backend **out, struct errbuf *why)
+enum shoal_err backend_embedded_open(const char *dir, const struct shoal_options *options,
+                                     const struct clock *clock, struct backend **out,
+                                     struct errbuf *why)
 {
     static pthread_once_t once = PTHREAD_ONCE_INIT;
     *out = NULL;
@@ -316,8 +316,7 @@ enum shoal_err backend_embedded_open(const char *dir, const struct shoal_models 
     TRY_PREFIX(open_backups(e, dir, why), why, "file://%s", dir);
     TRY_PREFIX(open_routes(e, why), why, "file://%s", dir);
     const struct embedded_models_config config = { .dir = dir,
-                                                   .models = models,
-                                                   .generator = generator,
+                                                   .options = options,
                                                    .transport = e->transport,
                                                    .engine = e->engine,
                                                    .clock = e->clock,

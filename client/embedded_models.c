@@ -34,7 +34,7 @@ struct embedded_models {
     char model_option[DISK_PATH_MAX]; /* empty: none */
     bool has_generator;
     struct peer_secrets secrets; /* by which the engine and its generator know each other */
-    struct mutex mutex; /* held while they start; guards all below */
+    struct mutex mutex;          /* held while they start; guards all below */
     struct streams *streams;
     struct front_nng *front;
     struct backend *self;
@@ -158,11 +158,10 @@ enum shoal_err embedded_models_start(struct embedded_models *m,
 {
     m->config = *config;
     (void)snprintf(m->dir, sizeof(m->dir), "%s", config->dir);
-    const struct shoal_models given = config->models != NULL ? *config->models
-                                                             : (struct shoal_models){ 0 };
+    const struct shoal_options given = *config->options;
     m->has_generator = !given.no_local_models && !is_off_by_environment();
-    if (config->generator != NULL) {
-        TRY(name_generator(m, config->generator, why));
+    if (given.model != NULL) {
+        TRY(name_generator(m, given.model, why));
     }
     if (m->has_generator) {
         model_router_on_need(m->rag.parts.router, start, m);

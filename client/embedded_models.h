@@ -16,10 +16,8 @@
 struct embedded_models;
 
 struct embedded_models_config {
-    const char *dir;       /* copied */
-    const char *generator; /* for --model; copied, and may be NULL */
-    const struct shoal_models
-        *models; /* It is read only by embedded_models_start, and may be NULL. */
+    const char *dir;                     /* copied */
+    const struct shoal_options *options; /* It is read only by embedded_models_start. */
     /* All outlive it. */
     struct transport *transport;
     struct engine *engine;

@@ -17,8 +17,7 @@ enum shoal_err embedded_models_start(struct embedded_models *m,
                                      struct errbuf *why)
 {
     (void)m;
-    const bool names_model = config->generator != NULL ||
-                             (config->models != NULL && config->models->providers != NULL);
+    const bool names_model = config->options->model != NULL || config->options->providers != NULL;
     return names_model ? err_set(why, SHOAL_EUNSUPPORTED, CORE_LACKS, "models") : SHOAL_OK;
 }
 

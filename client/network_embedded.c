@@ -1,13 +1,12 @@
 /* The answer of the library without an engine to file:///dir. */
 #include "client/backend.h"
 
-enum shoal_err backend_embedded_open(const char *dir, const struct shoal_models *models,
-                                     const char *generator, const struct clock *clock,
-                                     struct backend **out, struct errbuf *why)
+enum shoal_err backend_embedded_open(const char *dir, const struct shoal_options *options,
+                                     const struct clock *clock, struct backend **out,
+                                     struct errbuf *why)
 {
     (void)dir;
-    (void)models;
-    (void)generator;
+    (void)options;
     (void)clock;
     *out = NULL;
     return err_set(why, SHOAL_EUNSUPPORTED,

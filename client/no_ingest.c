@@ -1,14 +1,12 @@
 /* Stands in the core build for ingest/. */
 #include "client/handle.h"
 
-int shoal_ingest_labeled(struct shoal *db, const char *collection, const struct shoal_ingest *what,
-                         const struct shoal_ingest_options *options,
-                         const struct shoal_labels *labels,
-                         bool (*event)(void *arg, const struct shoal_ingest_event *event),
-                         void *arg, struct shoal_ingested *out, char *why)
+int shoal_ingest(struct shoal *db, const char *collection, const struct shoal_ingest *what,
+                 bool (*event)(void *arg, const struct shoal_ingest_event *event), void *arg,
+                 struct shoal_ingested *out, char *why)
 {
     struct errbuf err = { 0 };
-    (void)db, (void)collection, (void)what, (void)options, (void)labels, (void)event, (void)arg;
+    (void)db, (void)collection, (void)what, (void)event, (void)arg;
     if (out != NULL) {
         *out = (struct shoal_ingested){ 0 };
     }
@@ -20,5 +18,5 @@ int shoal_add(struct shoal *db, const char *collection, const struct shoal_add *
               struct shoal_ingested *out, char *why)
 {
     (void)what;
-    return shoal_ingest_labeled(db, collection, NULL, NULL, NULL, event, arg, out, why);
+    return shoal_ingest(db, collection, NULL, event, arg, out, why);
 }

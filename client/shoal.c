@@ -47,22 +47,12 @@ const char *shoal_status_text(int status)
 
 int shoal_open(const char *url, const struct shoal_options *options, struct shoal **out, char *why)
 {
-    return shoal_open_with_models(url, options, NULL, out, why);
-}
-
-int shoal_open_with_models(const char *url, const struct shoal_options *options,
-                           const struct shoal_models *models, struct shoal **out, char *why)
-{
-    return shoal_open_with_generator(url, options, models, NULL, out, why);
-}
-
-int shoal_open_with_generator(const char *url, const struct shoal_options *options,
-                              const struct shoal_models *models, const char *generator,
-                              struct shoal **out, char *why)
-{
     *out = NULL;
     struct errbuf err = { 0 };
-    const char *key = options == NULL ? NULL : options->api_key;
+    const struct shoal_options given = options != NULL ? *options : (struct shoal_options){ 0 };
+    const char *key = given.api_key;
+    const bool chooses_models = given.providers != NULL || given.model != NULL ||
+                                given.no_local_models;
     const bool is_http = url != NULL &&
                          (strncmp(url, "http://", 7) == 0 || strncmp(url, "https://", 8) == 0);
     if (key != NULL && url != NULL && strncmp(url, "file://", 7) == 0) {
@@ -76,8 +66,7 @@ int shoal_open_with_generator(const char *url, const struct shoal_options *optio
     }
     db->clock = clock_real();
     db->rand = rand_system();
-    db->timeout_ms = options != NULL && options->timeout_ms > 0 ? options->timeout_ms
-                                                                : DEFAULT_TIMEOUT_MS;
+    db->timeout_ms = given.timeout_ms > 0 ? given.timeout_ms : DEFAULT_TIMEOUT_MS;
     enum shoal_err rc;
     db->key = key == NULL ? NULL : mem_strdup(key);
     if (key != NULL && db->key == NULL) {
@@ -87,13 +76,13 @@ int shoal_open_with_generator(const char *url, const struct shoal_options *optio
     } else if (url == NULL) {
         rc = err_set(&err, SHOAL_EINVAL,
                      "an address is needed: shoal://HOST:PORT or file:///DIR, or http://HOST:PORT");
-    } else if ((models != NULL || generator != NULL) && strncmp(url, "file://", 7) != 0) {
+    } else if (chooses_models && strncmp(url, "file://", 7) != 0) {
         rc = err_set(&err, SHOAL_EUNSUPPORTED,
                      "a server has its own models; start it with --provider or --models");
     } else if (strncmp(url, "shoal://", 8) == 0) {
         rc = backend_remote_open(url + 8, db->clock, &db->backend, &err);
     } else if (strncmp(url, "file://", 7) == 0) {
-        rc = backend_embedded_open(url + 7, models, generator, db->clock, &db->backend, &err);
+        rc = backend_embedded_open(url + 7, &given, db->clock, &db->backend, &err);
     } else if (is_http) {
         rc = backend_http_open(url, &db->backend, &err);
     } else {
@@ -165,21 +154,20 @@ static void add_name(struct buf *acting, const char *field, const char *name)
     percent_encode(acting, slice_from_str(name));
 }
 
-/* Release 0.1 ignores a credential that it does not need. The later ones refuse what they do not
- * know. */
+/* A proxy may put its own key in the place of this credential, and the user would then get all the
+ * rights of that key. */
 static enum shoal_err check_acting(struct shoal *db, struct errbuf *why)
 {
     const struct buf none = buf_make(1);
     SCOPED(json_free) struct json_doc *doc = NULL;
     struct json_value caller;
     if (!atomic_load(&db->backend->can_act)) {
-        const enum shoal_err rc = handle__call_path(db, "GET", "/v1/caller", &none, &doc, &caller,
-                                                    why);
-        TRY_PREFIX(rc == SHOAL_ENOTFOUND ? SHOAL_OK : rc, why,
-                   "the server refuses to act for this user, or is too old to");
-        if (rc != SHOAL_OK || !slice_is(json_string_or(caller, "role", ""), "tenant")) {
+        TRY_PREFIX(handle__call_path(db, "GET", "/v1/caller", &none, &doc, &caller, why), why,
+                   "the server refuses to act for this user");
+        if (!slice_is(json_string_or(caller, "role", ""), "tenant")) {
             return err_set(why, SHOAL_EUNSUPPORTED,
-                           "the server is too old to act for a user; upgrade it");
+                           "the server does not act for this user; a proxy must pass the "
+                           "credential on unchanged");
         }
         atomic_store(&db->backend->can_act, true);
     }
@@ -435,34 +423,6 @@ bool id__get(struct json_value v, struct shoal_id *out)
     return true;
 }
 
-/* --- files ------------------------------------------------------------------------------------ */
-
-int shoal_ingest(struct shoal *db, const char *collection, const struct shoal_ingest *what,
-                 bool (*event)(void *arg, const struct shoal_ingest_event *event), void *arg,
-                 struct shoal_ingested *out, char *why)
-{
-    const struct shoal_patterns none = { NULL, NULL };
-    return shoal_ingest_matching(db, collection, what, &none, event, arg, out, why);
-}
-
-int shoal_ingest_matching(struct shoal *db, const char *collection, const struct shoal_ingest *what,
-                          const struct shoal_patterns *patterns,
-                          bool (*event)(void *arg, const struct shoal_ingest_event *event),
-                          void *arg, struct shoal_ingested *out, char *why)
-{
-    const struct shoal_ingest_options options = { .patterns = *patterns };
-    return shoal_ingest_with(db, collection, what, &options, event, arg, out, why);
-}
-
-int shoal_ingest_with(struct shoal *db, const char *collection, const struct shoal_ingest *what,
-                      const struct shoal_ingest_options *options,
-                      bool (*event)(void *arg, const struct shoal_ingest_event *event), void *arg,
-                      struct shoal_ingested *out, char *why)
-{
-    const struct shoal_labels none = { NULL, NULL };
-    return shoal_ingest_labeled(db, collection, what, options, &none, event, arg, out, why);
-}
-
 /* --- contexts ------------------------------------------------------------------------------- */
 
 static enum shoal_err get_context(struct shoal *db, const char *collection,
@@ -554,8 +514,8 @@ static bool on_piece(void *arg, struct slice json)
     return more;
 }
 
-int shoal_ask_with(struct shoal *db, const char *collection, const char *json_request,
-                   uint32_t flags, bool (*event)(void *arg, const char *json), void *arg, char *why)
+int shoal_ask(struct shoal *db, const char *collection, const char *json_request, uint32_t flags,
+              bool (*event)(void *arg, const char *json), void *arg, char *why)
 {
     struct errbuf err = { 0 };
     char route[sizeof("/ask&trace=true&timeout=4294967295")];
@@ -577,16 +537,4 @@ int shoal_ask_with(struct shoal *db, const char *collection, const char *json_re
     rc = db->backend->ops->stream(db->backend, "POST", path, slice_from_str(json_request),
                                   handle__terms(db, db->timeout_ms), on_piece, &l, &err);
     return handle__finish(l.rc != SHOAL_OK ? l.rc : rc, &err, why);
-}
-
-int shoal_ask(struct shoal *db, const char *collection, const char *json_request,
-              bool (*event)(void *arg, const char *json), void *arg, char *why)
-{
-    return shoal_ask_with(db, collection, json_request, 0, event, arg, why);
-}
-
-int shoal_ask_traced(struct shoal *db, const char *collection, const char *json_request,
-                     bool (*event)(void *arg, const char *json), void *arg, char *why)
-{
-    return shoal_ask_with(db, collection, json_request, SHOAL_ASK_TRACE, event, arg, why);
 }

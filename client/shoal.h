@@ -61,31 +61,26 @@ struct shoal;
 struct shoal_options {
     uint32_t timeout_ms; /* of each call; 0: 30,000 */
     const char *api_key; /* of a server, whichever port; NULL: none; copied */
+
+    /* The rest says where the engine of a data directory gets its models. */
+
+    /* As `shoald --provider` takes them, with spaces between several. NULL: as the variable
+     * SHOALD_PROVIDER says, or none. */
+    const char *providers;
+    /* The language model, as `shoald --model` takes it. NULL: as the variable SHOALD_MODEL says, or
+     * the default. */
+    const char *model;
+    bool no_local_models; /* None is fetched or run on this machine, as with SHOALD_MODELS=off. */
 };
 
-/* Returns the name and the version, such as "libshoal 0.4.0". */
+/* Returns the name and the version, such as "libshoal 0.7.0". */
 const char *shoal_version(void);
 /* A short sentence for a code. */
 const char *shoal_status_text(int status);
 
-/* `options` may be NULL. Over the network it returns at once; the first call connects. */
+/* `options` may be NULL. Over the network it returns at once; the first call connects.
+ * SHOAL_E_UNSUPPORTED: models are chosen for a server, or a key is given for a data directory. */
 int shoal_open(const char *url, const struct shoal_options *options, struct shoal **out, char *why);
-
-/* Where the engine of a data directory gets its models. */
-struct shoal_models {
-    /* As `shoald --provider` takes them, with spaces between several. NULL: as the variable
-     * SHOALD_PROVIDER says, or none. */
-    const char *providers;
-    bool no_local_models; /* None is fetched or run on this machine, as with SHOALD_MODELS=off. */
-};
-/* As shoal_open; `models` may be NULL. SHOAL_E_UNSUPPORTED: it is given for a server. */
-int shoal_open_with_models(const char *url, const struct shoal_options *options,
-                           const struct shoal_models *models, struct shoal **out, char *why);
-/* The same with a language model, as `shoald --model` takes it. NULL: as the
- * variable SHOALD_MODEL says, or the default. */
-int shoal_open_with_generator(const char *url, const struct shoal_options *options,
-                              const struct shoal_models *models, const char *generator,
-                              struct shoal **out, char *why);
 
 /* Another handle to what `db` has open, with its own timeout (0: 30,000 ms). Each is closed by
  * itself, in any order; a directory is free again after the last. */
@@ -105,8 +100,8 @@ struct shoal_user {
 /* As shoal_share, with the timeout of `db`. The new handle may do what both `db` and the user may:
  * it reads and writes the tenant's points that have no readers, or list one of the names. All that
  * manages collections or the server gives SHOAL_E_DENIED. `user` is copied. The first such handle
- * of an opening makes one request, and fails if the server cannot act for users. The server checks
- * the names with each call. */
+ * of an opening makes one request, and fails unless the server confines it. The server checks the
+ * names with each call. */
 int shoal_acting_for(struct shoal *db, const struct shoal_user *user, struct shoal **out,
                      char *why);
 void shoal_close(struct shoal *db);
@@ -148,11 +143,11 @@ void shoal_text_free(char *text);
  * stay in use meanwhile. These calls take as long as they need, whatever timeout_ms says. */
 
 /* Of one collection; NULL: of all. Only what earlier ones do not have is stored. *json tells its
- * name and what is in it, as the HTTP API does (shoal_text_free). */
-int shoal_snapshot_create(struct shoal *db, const char *collection, char **json, char *why);
-/* Of all collections that can be saved. The others fail shoal_snapshot_create, and are named in
- * "missing" here. */
-int shoal_snapshot_create_partial(struct shoal *db, char **json, char *why);
+ * name and what is in it, as the HTTP API does (shoal_text_free). A collection that cannot be saved
+ * fails the call. With `partial`, a snapshot of all goes on without it, and names it in "missing".
+ */
+int shoal_snapshot_create(struct shoal *db, const char *collection, bool partial, char **json,
+                          char *why);
 /* Reads all snapshots back, and repairs what it can. Damage is no failure: "sound" in *json is then
  * false. */
 int shoal_snapshot_verify(struct shoal *db, char **json, char *why);
@@ -259,20 +254,8 @@ struct shoal_context_query {
 int shoal_context(struct shoal *db, const char *collection, const struct shoal_context_query *query,
                   char **text, char **json, char *why);
 
-/* Asks a question about a collection of documents: {"question": "..", ..} as in the HTTP API.
- * `event` gets each event of the stream as JSON: {"type": "passages", ..}, then {"type": "token",
- * "text": ".."} many times, {"type": "citations", ..} and {"type": "done", ..}. The last one has
- * the whole answer, and its "verdict", "confidence" and "step". When `event` returns
- * false the answer is cancelled (SHOAL_E_CANCELED). Returns when the stream has ended; a failure is
- * returned, also one after the first events. */
-int shoal_ask(struct shoal *db, const char *collection, const char *json_request,
-              bool (*event)(void *arg, const char *json), void *arg, char *why);
-/* As shoal_ask; the event "done" also has "trace", the steps that were taken. */
-int shoal_ask_traced(struct shoal *db, const char *collection, const char *json_request,
-                     bool (*event)(void *arg, const char *json), void *arg, char *why);
-
 enum shoal_ask_flag {
-    SHOAL_ASK_TRACE = 1, /* as shoal_ask_traced */
+    SHOAL_ASK_TRACE = 1, /* The event "done" also has "trace", the steps that were taken. */
     /* `event` is also called with NULL, about once a second or more often, so that it can cancel an
      * answer whose model is silent. */
     SHOAL_ASK_POLL = 2,
@@ -281,10 +264,14 @@ enum shoal_ask_flag {
     SHOAL_ASK_DEADLINE = 4
 };
 
-/* shoal_ask() with flags, or-ed. */
-int shoal_ask_with(struct shoal *db, const char *collection, const char *json_request,
-                   uint32_t flags, bool (*event)(void *arg, const char *json), void *arg,
-                   char *why);
+/* Asks a question about a collection of documents: {"question": "..", ..} as in the HTTP API.
+ * `event` gets each event of the stream as JSON: {"type": "passages", ..}, then {"type": "token",
+ * "text": ".."} many times, {"type": "citations", ..} and {"type": "done", ..}. The last one has
+ * the whole answer, and its "verdict", "confidence" and "step". When `event` returns
+ * false the answer is cancelled (SHOAL_E_CANCELED). Returns when the stream has ended; a failure is
+ * returned, also one after the first events. `flags` are of enum shoal_ask_flag, or-ed. */
+int shoal_ask(struct shoal *db, const char *collection, const char *json_request, uint32_t flags,
+              bool (*event)(void *arg, const char *json), void *arg, char *why);
 
 /* --- limits --------------------------------------------------------------------------------- */
 
@@ -329,12 +316,32 @@ int shoal_limits_settle(struct shoal *db, const char *reservation, const struct 
 
 /* --- files ---------------------------------------------------------------------------------- */
 
+enum shoal_ingest_flag {
+    /* The collection keeps each file of up to 16 MiB, so that it can show a PDF's pages. */
+    SHOAL_INGEST_KEEP_ORIGINALS = 1,
+    /* The call ends when all is found by its words. The vectors are made in the background. */
+    SHOAL_INGEST_DEFER = 2
+};
+
+/* Both are JSON as in the HTTP API, or NULL. */
+struct shoal_labels {
+    const char *metadata; /* an object */
+    const char *readers;  /* a list of names, or "\"everybody\""; NULL: the stored ones stay */
+};
+
 struct shoal_ingest {
     const char *const *paths; /* files and folders; also FIFOs */
     size_t paths_len;
     bool sync;             /* removes documents whose files are gone from the folders in `paths` */
     const char *shard_key; /* digits mean a number; NULL: none. Made when it is not there */
     uint32_t shards;       /* of the collection, if it is made; 0: 1 */
+    uint32_t flags;        /* enum shoal_ingest_flag, or-ed */
+    /* Patterns for what lies in the folders, as lines of a .gitignore; NULL: none. */
+    const char *include; /* only what matches is stored, even if an ignore file names it */
+    const char *exclude; /* what matches is left out */
+    /* All files get them, also those that have not changed. The other fields of their metadata
+     * stay. */
+    struct shoal_labels labels;
 };
 
 struct shoal_ingested {
@@ -372,58 +379,14 @@ struct shoal_ingest_event {
 
 /* Stores files and folders as documents and makes the collection when it is not there. Files that
  * have not changed are skipped, so a call that was interrupted is simply repeated. What is wrong
- * with one file is an event and costs no other; the call then still returns 0.
+ * with one file is an event and costs no other; the call then still returns 0. Events of the kind
+ * SHOAL_INGEST_NOTE say what .gitignore, .shoalignore and the patterns have left out.
  * `event` (may be NULL) is called from threads of the library, one call at a time. When it returns
  * false the call ends soon with SHOAL_E_CANCELED, and what is stored stays. `out` (may be NULL) is
  * filled in any case. */
 int shoal_ingest(struct shoal *db, const char *collection, const struct shoal_ingest *what,
                  bool (*event)(void *arg, const struct shoal_ingest_event *event), void *arg,
                  struct shoal_ingested *out, char *why);
-
-/* Patterns for what lies in the folders of an ingest, as lines of a .gitignore; NULL: none. */
-struct shoal_patterns {
-    const char *include; /* only what matches is stored, even if an ignore file names it */
-    const char *exclude; /* what matches is left out */
-};
-
-/* shoal_ingest() with patterns. Both honour .gitignore and .shoalignore, and say what they have
- * left out in events of the kind SHOAL_INGEST_NOTE. */
-int shoal_ingest_matching(struct shoal *db, const char *collection, const struct shoal_ingest *what,
-                          const struct shoal_patterns *patterns,
-                          bool (*event)(void *arg, const struct shoal_ingest_event *event),
-                          void *arg, struct shoal_ingested *out, char *why);
-
-enum shoal_ingest_flag {
-    /* The collection keeps each file of up to 16 MiB, so that it can show a PDF's pages. */
-    SHOAL_INGEST_KEEP_ORIGINALS = 1,
-    /* The call ends when all is found by its words. The vectors are made in the background. */
-    SHOAL_INGEST_DEFER = 2
-};
-
-struct shoal_ingest_options {
-    struct shoal_patterns patterns;
-    uint32_t flags; /* enum shoal_ingest_flag, or-ed */
-};
-
-/* shoal_ingest() with options. */
-int shoal_ingest_with(struct shoal *db, const char *collection, const struct shoal_ingest *what,
-                      const struct shoal_ingest_options *options,
-                      bool (*event)(void *arg, const struct shoal_ingest_event *event), void *arg,
-                      struct shoal_ingested *out, char *why);
-
-/* Both are JSON as in the HTTP API, or NULL. */
-struct shoal_labels {
-    const char *metadata; /* an object */
-    const char *readers;  /* a list of names, or "\"everybody\""; NULL: the stored ones stay */
-};
-
-/* shoal_ingest_with() that gives all files these labels, also the files that have not changed. The
- * other fields of their metadata stay. */
-int shoal_ingest_labeled(struct shoal *db, const char *collection, const struct shoal_ingest *what,
-                         const struct shoal_ingest_options *options,
-                         const struct shoal_labels *labels,
-                         bool (*event)(void *arg, const struct shoal_ingest_event *event),
-                         void *arg, struct shoal_ingested *out, char *why);
 
 /* It has exactly one of `text`, `bytes`, `path` and `stream`. Only a text may be empty; one that is
  * blank and has no `original` deletes the document. */

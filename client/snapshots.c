@@ -50,14 +50,12 @@ static int change(struct shoal *db, const char *method, const char *snapshot, co
     return handle__finish(rc, &err, why);
 }
 
-int shoal_snapshot_create(struct shoal *db, const char *collection, char **json, char *why)
+int shoal_snapshot_create(struct shoal *db, const char *collection, bool partial, char **json,
+                          char *why)
 {
-    return post(db, "/v1/snapshots", only(collection), json, why);
-}
-
-int shoal_snapshot_create_partial(struct shoal *db, char **json, char *why)
-{
-    return post(db, "/v1/snapshots", KV_BOOL("partial", true), json, why);
+    return post(db, "/v1/snapshots",
+                partial && collection == NULL ? KV_BOOL("partial", true) : only(collection), json,
+                why);
 }
 
 int shoal_snapshot_verify(struct shoal *db, char **json, char *why)

@@ -41,33 +41,31 @@ enum shoal_err ingest__check(const struct shoal_labels *labels, const char *orig
     return SHOAL_OK;
 }
 
-int shoal_ingest_labeled(struct shoal *db, const char *collection, const struct shoal_ingest *what,
-                         const struct shoal_ingest_options *options,
-                         const struct shoal_labels *labels,
-                         bool (*event)(void *arg, const struct shoal_ingest_event *event),
-                         void *arg, struct shoal_ingested *out, char *why)
+int shoal_ingest(struct shoal *db, const char *collection, const struct shoal_ingest *what,
+                 bool (*event)(void *arg, const struct shoal_ingest_event *event), void *arg,
+                 struct shoal_ingested *out, char *why)
 {
     struct errbuf err = { 0 };
     struct shoal patient = *db;
     patient.timeout_ms = db->timeout_ms > STORE_TIMEOUT_MS ? db->timeout_ms : STORE_TIMEOUT_MS;
     struct collection_store to = collection_store_of(&patient, collection, what->shard_key,
                                                      what->shards);
-    to.store.defers = (options->flags & SHOAL_INGEST_DEFER) != 0;
+    to.store.defers = (what->flags & SHOAL_INGEST_DEFER) != 0;
     struct ingest_listener listener = { event, arg };
     struct ingest in = { .config = {
                              .store = &to.store,
                              .paths = what->paths,
                              .paths_len = what->paths_len,
                              .sync = what->sync,
-                             .metadata = labels->metadata,
-                             .readers = labels->readers,
-                             .keep_originals = (options->flags & SHOAL_INGEST_KEEP_ORIGINALS) != 0,
-                             .include = options->patterns.include,
-                             .exclude = options->patterns.exclude,
+                             .metadata = what->labels.metadata,
+                             .readers = what->labels.readers,
+                             .keep_originals = (what->flags & SHOAL_INGEST_KEEP_ORIGINALS) != 0,
+                             .include = what->include,
+                             .exclude = what->exclude,
                              .event = event == NULL ? NULL : ingest__pass_on,
                              .arg = &listener,
                          } };
-    enum shoal_err rc = ingest__check(labels, NULL, &err);
+    enum shoal_err rc = ingest__check(&what->labels, NULL, &err);
     rc = rc == SHOAL_OK ? ingest_pass(&in, &err) : rc;
     if (out != NULL) {
         *out = ingest__sums(in.sums);

@@ -54,9 +54,10 @@ if(DEFINED other)
     endif()
     # CPack's own list would offer the carried libraries to other packages, too.
     set(shlibs "$ENV{SHOAL_ROOT}.control/shlibs")
-    string(REGEX MATCH "^[0-9]+" major "$ENV{SHOAL_VERSION}")
+    file(STRINGS "${CMAKE_CURRENT_LIST_DIR}/../../CMakeLists.txt" abi REGEX "^set\\(SHOAL_ABI ")
+    string(REGEX MATCH "[0-9]+" abi "${abi}")
     set(package "$ENV{SHOAL_PACKAGE} (= $ENV{SHOAL_VERSION})")
-    file(WRITE "${shlibs}" "libshoal ${major} ${package}\nlibshoal-embedded ${major} ${package}\n")
+    file(WRITE "${shlibs}" "libshoal ${abi} ${package}\nlibshoal-embedded ${abi} ${package}\n")
     set(CPACK_DEBIAN_PACKAGE_DEPENDS adduser)
     list(APPEND CPACK_DEBIAN_PACKAGE_CONTROL_EXTRA "${files}/postinst" "${files}/prerm"
         "${files}/postrm" "${files}/conffiles" "${files}/triggers" "${shlibs}")

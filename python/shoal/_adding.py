@@ -25,10 +25,6 @@ from .results import Ingested
 #: The server keeps 6 MiB of an original; this leaves room beside the text.
 ORIGINAL_TEXT_BYTES = 5 << 20
 BLOCK_BYTES = 1 << 20
-OLD_SERVER = (
-    "this server is too old to keep documents as they are written: texts come back with their "
-    "lines joined, and empty ones are not stored"
-)
 
 
 class Readable(Protocol):
@@ -134,7 +130,7 @@ def _convert(document: NewDocument, options: Options, files: ExitStack) -> _libr
     content = document.content
     if "\0" in document.id:
         raise InvalidRequest(f"the id {document.id!r} has a NUL character")
-    if problem := inexact_integer(document.metadata):  # `add` has always taken it.
+    if problem := inexact_integer(document.metadata):
         warnings.warn(f"{document.id}: {problem}", stacklevel=2)
     out = _library.Document(
         id=_encode(document.id, document.id),
@@ -172,14 +168,4 @@ def add(
             shard_key=None if key is None else str(key).encode(),
             flags=_ingest.flags_of(options.keep_originals, options.defer),
         )
-        while True:
-            for document in () if connection.keeps_originals else array:
-                document.original = None
-            try:
-                return _ingest.run(connection, "shoal_add", collection, [what], options.progress)
-            except InvalidRequest as error:
-                is_old = "original" in str(error) and "unknown" in str(error)
-                if not is_old or not connection.keeps_originals:
-                    raise
-            connection.keeps_originals = False
-            warnings.warn(OLD_SERVER, stacklevel=2)
+        return _ingest.run(connection, "shoal_add", collection, what, options.progress)

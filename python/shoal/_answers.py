@@ -55,7 +55,7 @@ class AnswerStream(Iterator[str]):
 
             callback, name, why = _library.OnAnswer(on_event), collection.encode(), Why()
             with _explained(connection, collection), reading(connection, partial) as handle:
-                check(lib.shoal_ask_with(handle, name, body, flags, callback, None, why), why)
+                check(lib.shoal_ask(handle, name, body, flags, callback, None, why), why)
             warn_if_nothing_matched(connection, collection, request.get("filter"), seen)
 
         def run(tell: Callable[[Event], bool]) -> tuple[str, ...]:

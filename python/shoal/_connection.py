@@ -20,7 +20,7 @@ from typing import Any
 
 from . import _download, _library
 from ._arrays import to_json
-from ._library import Handle, Models, Options, Why, check, interruptible, lib, text
+from ._library import Handle, Options, Why, check, interruptible, lib, text
 from .errors import CANCELED, Error, InvalidRequest, Unavailable, of
 
 FILE = "file://"
@@ -28,7 +28,7 @@ REPLACED = "its directory was deleted or moved while it was open; open it again"
 LOCKED_FILES = ("log.mdb", "catalog.mdb", "state.mdb")
 
 
-def _answer(handle: c_void_p, function: str, *words: bytes | None) -> Any:
+def _answer(handle: c_void_p, function: str, *words: bytes | bool | None) -> Any:
     """The ``result`` of a function of libshoal that answers as the HTTP API does."""
     answer, why = c_void_p(), Why()
     check(getattr(lib, function)(handle, *words, byref(answer), why), why)
@@ -63,12 +63,11 @@ def _status(handle: c_void_p) -> Any:
     return _answer(handle, "shoal_call", b"GET", b"/v1/status", None)
 
 
-def _open_handle(url: str, options: Options, models: Models | None) -> c_void_p:
+def _open_handle(url: str, options: Options) -> c_void_p:
     if not url.startswith(("http://", "https://")):
         _library.prepare_threads()
     handle, why = Handle(), Why()
-    given = os.fsencode(url), options, models, None if models is None else models.generator
-    check(lib.shoal_open_with_generator(*given, byref(handle), why), why)
+    check(lib.shoal_open(os.fsencode(url), options, byref(handle), why), why)
     return handle
 
 
@@ -81,17 +80,16 @@ def _identity(path: str) -> tuple[int, int] | None:
     return log.st_dev, log.st_ino
 
 
-def _choice_of(models: Models | None) -> tuple[bytes | None, bool, bytes | None]:
-    models = Models() if models is None else models
-    return models.providers, models.no_local_models, models.generator
+def _choice_of(options: Options) -> tuple[bytes | None, bool, bytes | None]:
+    return options.providers, options.no_local_models, options.model
 
 
 class _Engine:
     """The engine of a directory, and the handles that share it."""
 
-    def __init__(self, url: str, options: Options, models: Models | None) -> None:
-        self.handle = _open_handle(url, options, models)
-        self.models = _choice_of(models)
+    def __init__(self, url: str, options: Options) -> None:
+        self.handle = _open_handle(url, options)
+        self.models = _choice_of(options)
         self.path = os.path.realpath(url.removeprefix(FILE))
         self.identity = _identity(self.path)
         self.users: list[_Open] = []
@@ -136,9 +134,9 @@ class _Open:
         #: Why it takes no more calls; empty while it does.
         self.refusal = ""
 
-    def open(self, url: str, options: Options, models: Models | None) -> None:
+    def open(self, url: str, options: Options) -> None:
         if not url.startswith(FILE + "/") or options.api_key is not None:
-            self.handle = _open_handle(url, options, models)
+            self.handle = _open_handle(url, options)
             return
         path = os.path.realpath(url.removeprefix(FILE))
         # The engine of a directory that was deleted or moved would disturb the next one.
@@ -150,14 +148,14 @@ class _Open:
             identity = _identity(path)
             engine = next((e for e in _engines if e.identity == identity and identity), None)
             if engine is not None:
-                if engine.models != _choice_of(models):
+                if engine.models != _choice_of(options):
                     raise InvalidRequest(
                         "this process has the directory open with other providers or "
                         "local_models, or another model; give the same ones, or close it first"
                     )
                 engine.users.append(self)
             if engine is None or engine not in _engines:  # the collector may just have ended it
-                engine = _Engine(url, options, models)
+                engine = _Engine(url, options)
                 engine.users.append(self)
                 _engines.append(engine)
             self.engine, why = engine, Why()
@@ -210,19 +208,25 @@ class Connection:
     """A database that is open. Any number of threads may use it."""
 
     def __init__(
-        self, url: str, timeout: float, api_key: str | None, models: Models | None = None
+        self,
+        url: str,
+        timeout: float,
+        api_key: str | None,
+        *,
+        providers: str | None = None,
+        model: str | None = None,
+        local_models: bool = True,
     ) -> None:
         self.url = url
-        #: False once the server has turned out to be too old to keep the originals of documents.
-        self.keeps_originals = True
-        self._options = Options(int(timeout * 1000), text(api_key))
-        self._models = models
+        self._options = Options(
+            int(timeout * 1000), text(api_key), text(providers), text(model), not local_models
+        )
         interruptible(self._connect)
 
     def _connect(self) -> None:
         opened = _Open()
         weakref.finalize(self, opened.drop)  # also when the program ends
-        opened.open(self.url, self._options, self._models)
+        opened.open(self.url, self._options)
         self._open = opened
 
     def close(self) -> None:
@@ -279,7 +283,7 @@ class Connection:
         sent = None if body is None else to_json(body)
         return self.answer("shoal_call", method.encode(), path.encode(), sent)
 
-    def run(self, function: str, *words: bytes | None) -> None:
+    def run(self, function: str, *words: bytes | bool | None) -> None:
         """Calls a function of libshoal."""
 
         def run() -> None:
@@ -289,7 +293,7 @@ class Connection:
 
         interruptible(run)
 
-    def answer(self, function: str, *words: bytes | None) -> Any:
+    def answer(self, function: str, *words: bytes | bool | None) -> Any:
         """The ``result`` of a function of libshoal that answers as the HTTP API does. It waits for
         a model that is being fetched."""
 

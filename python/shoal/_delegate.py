@@ -23,7 +23,6 @@ _calls = _Calls()
 class DelegatingConnection(Connection):
     def __init__(self, url: str) -> None:
         self.url = url
-        self.keeps_originals = True
         self._is_closed = False
 
     def _borrow(self) -> contextlib.AbstractContextManager[c_void_p]:

@@ -67,11 +67,12 @@ def ingest(
         sync=sync,
         shard_key=None if shard_key is None else str(shard_key).encode(),
         shards=shards,
+        flags=flags_of(keep_originals, defer),
+        include=_lines(include),
+        exclude=_lines(exclude),
+        labels=labels,
     )
-
-    patterns = _library.Patterns(_lines(include), _lines(exclude))
-    options = _library.IngestOptions(patterns, flags_of(keep_originals, defer))
-    result = run(connection, "shoal_ingest_labeled", collection, [what, options, labels], progress)
+    result = run(connection, "shoal_ingest", collection, what, progress)
     missing = [not_there(os.fsdecode(name)) for name in names if not os.path.lexists(name)]
     if missing and len(missing) == len(names) and result.removed == 0:
         raise NotFound("; ".join(missing))
@@ -84,7 +85,7 @@ def run(
     connection: Connection,
     function: str,
     collection: str,
-    arguments: Sequence[object],
+    what: _library.Ingest | _library.Add,
     progress: OnProgress,
 ) -> Ingested:
     """Calls a function of libshoal that stores documents, and takes its events in this thread."""
@@ -93,7 +94,7 @@ def run(
         on_event = _library.OnIngest(lambda _, event: tell(_Told(event.contents)))
         sums, why = _library.Ingested(), Why()
         with connection as handle:
-            rest = *arguments, on_event, None, byref(sums), why
+            rest = what, on_event, None, byref(sums), why
             check(getattr(lib, function)(handle, collection.encode(), *rest), why)
         return sums
 

@@ -37,14 +37,14 @@ NATIVE = Path(__file__).parent / "native"
 WHY_MAX = 512
 
 
-class Models(ctypes.Structure):
-    _fields_ = [("providers", c_char_p), ("no_local_models", c_bool)]
-    #: It is passed beside the struct, whose size is fixed.
-    generator: bytes | None = None
-
-
 class Options(ctypes.Structure):
-    _fields_ = [("timeout_ms", c_uint32), ("api_key", c_char_p)]
+    _fields_ = [
+        ("timeout_ms", c_uint32),
+        ("api_key", c_char_p),
+        ("providers", c_char_p),
+        ("model", c_char_p),
+        ("no_local_models", c_bool),
+    ]
 
 
 class User(ctypes.Structure):
@@ -107,6 +107,10 @@ class Hits(ctypes.Structure):
     ]
 
 
+class Labels(ctypes.Structure):
+    _fields_ = [("metadata", c_char_p), ("readers", c_char_p)]
+
+
 class Ingest(ctypes.Structure):
     _fields_ = [
         ("paths", POINTER(c_char_p)),
@@ -114,19 +118,11 @@ class Ingest(ctypes.Structure):
         ("sync", c_bool),
         ("shard_key", c_char_p),
         ("shards", c_uint32),
+        ("flags", c_uint32),
+        ("include", c_char_p),
+        ("exclude", c_char_p),
+        ("labels", Labels),
     ]
-
-
-class Patterns(ctypes.Structure):
-    _fields_ = [("include", c_char_p), ("exclude", c_char_p)]
-
-
-class IngestOptions(ctypes.Structure):
-    _fields_ = [("patterns", Patterns), ("flags", c_uint32)]
-
-
-class Labels(ctypes.Structure):
-    _fields_ = [("metadata", c_char_p), ("readers", c_char_p)]
 
 
 class Document(ctypes.Structure):
@@ -191,14 +187,6 @@ Why = c_char * WHY_MAX
 SIGNATURES: dict[str, tuple[Any, list[Any]]] = {
     "shoal_version": (c_char_p, []),
     "shoal_open": (c_int, [c_char_p, POINTER(Options), POINTER(Handle), Why]),
-    "shoal_open_with_generator": (
-        c_int,
-        [c_char_p, POINTER(Options), POINTER(Models), c_char_p, POINTER(Handle), Why],
-    ),
-    "shoal_open_with_models": (
-        c_int,
-        [c_char_p, POINTER(Options), POINTER(Models), POINTER(Handle), Why],
-    ),
     "shoal_share": (c_int, [Handle, c_uint32, POINTER(Handle), Why]),
     "shoal_acting_for": (c_int, [Handle, POINTER(User), POINTER(Handle), Why]),
     "shoal_close": (None, [Handle]),
@@ -206,8 +194,7 @@ SIGNATURES: dict[str, tuple[Any, list[Any]]] = {
     "shoal_id_print": (None, [POINTER(Id), c_char * 37]),
     "shoal_call": (c_int, [Handle, c_char_p, c_char_p, c_char_p, POINTER(c_void_p), Why]),
     "shoal_text_free": (None, [c_void_p]),
-    "shoal_snapshot_create": (c_int, [Handle, c_char_p, POINTER(c_void_p), Why]),
-    "shoal_snapshot_create_partial": (c_int, [Handle, POINTER(c_void_p), Why]),
+    "shoal_snapshot_create": (c_int, [Handle, c_char_p, c_bool, POINTER(c_void_p), Why]),
     "shoal_snapshot_verify": (c_int, [Handle, POINTER(c_void_p), Why]),
     "shoal_snapshot_restore": (c_int, [Handle, c_char_p, c_char_p, Why]),
     "shoal_snapshot_delete": (c_int, [Handle, c_char_p, Why]),
@@ -219,24 +206,14 @@ SIGNATURES: dict[str, tuple[Any, list[Any]]] = {
     ),
     "shoal_hits_free": (None, [POINTER(Hits)]),
     "shoal_partial": (c_int, [Handle, POINTER(Handle), Why]),
-    "shoal_ask_with": (c_int, [Handle, c_char_p, c_char_p, c_uint32, OnAnswer, c_void_p, Why]),
+    "shoal_ask": (c_int, [Handle, c_char_p, c_char_p, c_uint32, OnAnswer, c_void_p, Why]),
     "shoal_add": (
         c_int,
         [Handle, c_char_p, POINTER(Add), OnIngest, c_void_p, POINTER(Ingested), Why],
     ),
-    "shoal_ingest_labeled": (
+    "shoal_ingest": (
         c_int,
-        [
-            Handle,
-            c_char_p,
-            POINTER(Ingest),
-            POINTER(IngestOptions),
-            POINTER(Labels),
-            OnIngest,
-            c_void_p,
-            POINTER(Ingested),
-            Why,
-        ],
+        [Handle, c_char_p, POINTER(Ingest), OnIngest, c_void_p, POINTER(Ingested), Why],
     ),
 }
 

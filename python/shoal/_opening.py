@@ -6,7 +6,6 @@ from collections.abc import Sequence
 
 from ._address import warn_among_files
 from ._connection import Connection
-from ._library import Models, text
 from ._shared import SharedConnection
 from .errors import InvalidRequest
 
@@ -27,8 +26,6 @@ def connect(
             raise InvalidRequest("a shared directory takes no `api_key`; use `acting_for`")
         return SharedConnection(url, timeout, providers, local_models, model)
     warn_among_files(url, stacklevel=4)
-    models = None
-    if providers is not None or not local_models or model is not None:
-        models = Models(text(providers), not local_models)
-        models.generator = text(model)
-    return Connection(url, timeout, api_key, models)
+    return Connection(
+        url, timeout, api_key, providers=providers, model=model, local_models=local_models
+    )

@@ -537,8 +537,6 @@ class Database(Collection, Rollouts, TenantErasure):
             _create(
                 self._connection, name, {"vectors": {"size": dim, "distance": distance}, **body}
             )
-        if chunk_words is not None:  # An earlier server has ignored it, and refuses this.
-            self[name]._call("PATCH", "", {"chunk_words": chunk_words})
         return self[name]
 
     def drop(self, name: str) -> None:
@@ -554,10 +552,7 @@ class Database(Collection, Rollouts, TenantErasure):
         :param partial: a snapshot of all goes on without the collections that cannot be saved, and
             names them in ``missing``. By default it fails.
         """
-        if partial and collection is None:
-            made = self._connection.answer("shoal_snapshot_create_partial")
-        else:
-            made = self._connection.answer("shoal_snapshot_create", text(collection))
+        made = self._connection.answer("shoal_snapshot_create", text(collection), partial)
         return Snapshots.of([made])[0]
 
     def verify_snapshots(self) -> dict[str, Any]:

@@ -182,6 +182,8 @@ static void test_wrong_addresses_are_refused(void **state)
     assert_refused(NULL, NULL, SHOAL_E_INVALID, "shoal://HOST:PORT or file:///DIR");
     assert_refused("shoal://nowhere", NULL, SHOAL_E_INVALID, "shoal://nowhere: ");
     assert_refused("file://relative/dir", NULL, SHOAL_E_INVALID, "give the whole path");
+    assert_refused("shoal://127.0.0.1:1", &(struct shoal_options){ .model = "m" },
+                   SHOAL_E_UNSUPPORTED, "its own models");
     assert_refused("file:///nowhere", &(struct shoal_options){ .api_key = "k" },
                    SHOAL_E_UNSUPPORTED, "API keys");
 }

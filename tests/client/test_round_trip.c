@@ -315,7 +315,7 @@ static void test_a_snapshot_brings_back_what_was(void **state)
     char why[SHOAL_WHY_MAX];
     char *json = NULL;
     fill(f, 2);
-    must(shoal_snapshot_create(f->db, NULL, &json, why), why);
+    must(shoal_snapshot_create(f->db, NULL, false, &json, why), why);
     assert_non_null(strstr(json, "\"collections\":[\"books\"]"));
     shoal_text_free(json);
     must(shoal_delete_where(f->db, "books", RED, why), why);
@@ -334,7 +334,7 @@ static void test_a_snapshot_brings_back_what_was(void **state)
     assert_int_equal(shoal_snapshot_restore(f->db, name, NULL, why), SHOAL_E_NOT_FOUND);
     shoal_text_free(json);
     assert_int_equal(shoal_snapshot_restore(f->db, "../books", NULL, why), SHOAL_E_NOT_FOUND);
-    assert_int_equal(shoal_snapshot_create(f->db, "nothing", &json, why), SHOAL_E_NOT_FOUND);
+    assert_int_equal(shoal_snapshot_create(f->db, "nothing", false, &json, why), SHOAL_E_NOT_FOUND);
     assert_null(json);
 }
 
@@ -439,19 +439,19 @@ static void test_what_needs_a_model_says_how_to_get_one(void **state)
     const struct shoal_collection cosine = { .dim = DIM };
     must(shoal_collection_create(f->db, "texts", &cosine, why), why);
     if (f->way != IN_PROCESS) {
-        assert_int_equal(shoal_ask(f->db, "texts", question, never, NULL, why),
+        assert_int_equal(shoal_ask(f->db, "texts", question, 0, never, NULL, why),
                          SHOAL_E_UNAVAILABLE);
         assert_non_null(strstr(why, "shoald --roles generator"));
-        assert_int_equal(shoal_ask(f->db, "nothing", question, never, NULL, why),
+        assert_int_equal(shoal_ask(f->db, "nothing", question, 0, never, NULL, why),
                          SHOAL_E_NOT_FOUND);
-        assert_int_equal(shoal_ask(f->db, "texts", "{}", never, NULL, why), SHOAL_E_INVALID);
+        assert_int_equal(shoal_ask(f->db, "texts", "{}", 0, never, NULL, why), SHOAL_E_INVALID);
     }
     /* The engine in this process starts a generator, if it finds the program. */
     setenv("SHOAL_SHOALD", "/nowhere/shoald", 1);
     const char *way_out = f->way == IN_PROCESS ? "SHOAL_SHOALD is /nowhere"
                                                : "shoald --roles generator";
     if (f->way == IN_PROCESS) {
-        assert_int_equal(shoal_ask(f->db, "texts", question, never, NULL, why),
+        assert_int_equal(shoal_ask(f->db, "texts", question, 0, never, NULL, why),
                          SHOAL_E_UNAVAILABLE);
         assert_non_null(strstr(why, way_out));
     }

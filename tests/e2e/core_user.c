@@ -28,7 +28,7 @@ int main(int argc, char **argv)
         argc == 2 && shoal_open(argv[1], NULL, &db, why) == SHOAL_E_OK &&
         shoal_collection_create(db, "books", &books, why) == SHOAL_E_OK &&
         is_refused(shoal_ingest(db, "books", &files, NULL, NULL, NULL, why), why) &&
-        is_refused(shoal_ask(db, "books", question, ignore_event, NULL, why), why);
+        is_refused(shoal_ask(db, "books", question, 0, ignore_event, NULL, why), why);
     shoal_close(db);
     if (!is_right) {
         (void)fprintf(stderr, "%s\n", why);

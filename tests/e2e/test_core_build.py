@@ -88,7 +88,7 @@ def test_the_command_line_works_on_vectors_but_not_on_texts(tmp_path: Path) -> N
     assert "without Parquet" in refusal(data, "export", "books", str(tmp_path / "books.parquet"))
 
 
-@pytest.mark.parametrize("name", ["libshoal.so.0", "libshoal-embedded.so.0"])
+@pytest.mark.parametrize("name", ["libshoal.so.1", "libshoal-embedded.so.1"])
 def test_a_library_exports_all_that_the_whole_one_does(name: str) -> None:
     def symbols(library: Path) -> set[str]:
         return set(run("nm", "-D", "--defined-only", "--format=just-symbols", library).split())

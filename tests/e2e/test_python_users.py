@@ -83,7 +83,7 @@ def test_users_read_what_lists_them(shoal: Any, db: Any) -> None:
     def found(**names: object) -> set[str]:
         return {passage.document for passage in db.acting_for(**names).search("note")}
 
-    with pytest.raises(shoal.Denied, match=r"too old to: acting for a user: tenant name"):
+    with pytest.raises(shoal.Denied, match=r"act for this user: acting for a user: tenant name"):
         found(tenant="a/b")
     assert found() == found(user="bob", groups=["ada"]) == {"open"}
     assert found(user="ada") == {"open", "ada"}
@@ -104,13 +104,12 @@ def test_users_read_what_lists_them(shoal: Any, db: Any) -> None:
             closed.count()
 
 
-@pytest.mark.parametrize("status", [404, 401, 200])
+@pytest.mark.parametrize("status", [401, 200])
 def test_nothing_is_sent_to_a_server_that_cannot_act(shoal: Any, status: int) -> None:
-    """The first release ignores a key that it does not need, and has no /v1/caller. The later ones
-    answer 401. The last case is a proxy that puts the operator's key in the place of this one."""
+    """The last case is a proxy that puts the operator's key in the place of this one."""
     paths = []
 
-    class Earlier(http.server.BaseHTTPRequestHandler):
+    class Proxy(http.server.BaseHTTPRequestHandler):
         def answer(self) -> None:
             paths.append(self.path)
             self.send_response(status if self.path == "/v1/caller" else 200)
@@ -119,7 +118,7 @@ def test_nothing_is_sent_to_a_server_that_cannot_act(shoal: Any, status: int) ->
 
         do_GET = do_POST = answer
 
-    with http.server.HTTPServer(("127.0.0.1", 0), Earlier) as server:
+    with http.server.HTTPServer(("127.0.0.1", 0), Proxy) as server:
         threading.Thread(target=server.serve_forever, args=[0.01], daemon=True).start()
         with shoal.open(f"http://127.0.0.1:{server.server_port}") as db:
             for _ in range(2):

@@ -20,7 +20,7 @@ int main(int argc, char **argv)
     }
     int status = shoal_open(argv[1], NULL, &db, why);
     if (status == SHOAL_E_OK) {
-        status = shoal_ask(db, argv[2], argv[3], print_event, NULL, why);
+        status = shoal_ask(db, argv[2], argv[3], 0, print_event, NULL, why);
     }
     if (status != SHOAL_E_OK) {
         fprintf(stderr, "ask: %s\n", why);
