@@ -6,7 +6,6 @@
 #include "base/point/backlog_member.h"
 #include "base/scope.h"
 #include "base/shard_key.h"
-#include "text/document.h"
 
 #include <assert.h>
 #include <inttypes.h>
@@ -90,7 +89,7 @@ static struct buf print_body(struct sender *s, const struct send_text *const *te
     json_begin_body(&w, &body, SEND_BODY_MAX);
     json_open_array(&w, "documents");
     for (size_t i = 0; i < len; i++) {
-        sender__put_document(s, &w, texts[i]);
+        sender__put_document(&w, texts[i]);
         files += texts[i]->is_last && texts[i]->kind == SEND_TEXT;
     }
     json_end_array(&w);
@@ -111,7 +110,7 @@ static void check_original(struct sender *s, const struct send_text *t, struct j
         !s->has_told_of_originals) {
         report_note(s->report, NULL,
                     "no originals are kept, and each run sends them again: the collection's "
-                    "keep_originals is false, or a server has an earlier version");
+                    "keep_originals is false");
         s->has_told_of_originals = true;
     }
 }
@@ -180,21 +179,6 @@ static void take_result(struct sender *s, const struct send_text *t, struct json
         file->is_settled = true;
     }
     advance(s, file, t->text.len, chunks, t->is_last || file->is_refused);
-}
-
-static bool has_error(struct json_value reply, enum err_cause cause)
-{
-    struct json_value list;
-    struct json_value v;
-    if (!json_get(reply, "documents", &list)) {
-        return false;
-    }
-    for (struct json_iter it = json_iter(list); json_next(&it, NULL, &v);) {
-        if (err_cause_of_text(json_string_or(v, "error", "")) == cause) {
-            return true;
-        }
-    }
-    return false;
 }
 
 /* The answer has the documents in the order in which they were sent. */
@@ -313,23 +297,11 @@ static enum shoal_err call(struct sender *s, const struct send_text *const *text
 {
     SCOPED(json_free) struct json_doc *doc = NULL;
     struct json_value reply;
-    const bool sends_blocks = !s->wants_html;
     struct buf body = print_body(s, texts, len, s->to->defers || awaits);
     err_clear(why);
     const enum shoal_err rc = s->to->call(s->to, STORE_PUT, &body, &doc, &reply, why);
     buf_release(&body);
     TRY(rc);
-    if (!s->is_old_server && has_error(reply, ERR_CAUSE_UNKNOWN_READER)) {
-        report_note(s->report, NULL,
-                    "this server is too old to keep warnings and the version of the reader, so "
-                    "each run reads most kinds of files again");
-        s->is_old_server = true;
-        return call(s, texts, len, awaits, why);
-    }
-    if (sends_blocks && has_error(reply, ERR_CAUSE_UNKNOWN_BLOCKS)) {
-        s->wants_html = true;
-        return call(s, texts, len, awaits, why);
-    }
     if (awaits) {
         TRY(await_vectors(s, texts, len, json_u64_or(reply, "pending", 0), why));
     }
@@ -341,15 +313,10 @@ static enum shoal_err call(struct sender *s, const struct send_text *const *text
 static enum shoal_err call_or_defer(struct sender *s, const struct send_text *const *texts,
                                     size_t len, struct errbuf *why)
 {
-    const bool may_defer = s->to->wait_ms > 0 && !s->to->defers && !s->cannot_defer && len > 0;
+    const bool may_defer = s->to->wait_ms > 0 && !s->to->defers && len > 0;
     const bool is_long = may_defer && s->to->is_strict && texts[len - 1]->text.len > SEND_BYTES_MAX;
-    enum shoal_err rc = is_long ? SHOAL_ETIMEOUT : call(s, texts, len, false, why);
-    if (rc != SHOAL_ETIMEOUT || !may_defer) {
-        return rc;
-    }
-    rc = call(s, texts, len, true, why);
-    s->cannot_defer = rc == SHOAL_EINVAL;
-    return s->cannot_defer ? call(s, texts, len, false, why) : rc;
+    const enum shoal_err rc = is_long ? SHOAL_ETIMEOUT : call(s, texts, len, false, why);
+    return rc == SHOAL_ETIMEOUT && may_defer ? call(s, texts, len, true, why) : rc;
 }
 
 /* A request is counted first, so whoever withdraws a file is either obeyed or sees the request. */

@@ -91,10 +91,7 @@ struct sender {
     /* the threads' */
     atomic_bool has_collection;
     atomic_bool has_stored;
-    atomic_bool is_old_server;         /* It keeps neither the reader nor the warnings. */
-    atomic_bool wants_html;            /* The server does not know blocks. */
     atomic_bool has_told_of_originals; /* that the collection does not keep them */
-    atomic_bool cannot_defer;          /* The server has refused that. */
     atomic_uint refused;               /* documents, before the first that was stored */
 };
 
@@ -119,6 +116,6 @@ void sender_skip(struct sender *s, struct ingest_file *file);
 SHOAL_MUST_CHECK enum shoal_err sender_end(struct sender *s, struct errbuf *why);
 
 /* For send.c. Errors stay in the writer's buffer. */
-void sender__put_document(const struct sender *s, struct json_writer *w, const struct send_text *t);
+void sender__put_document(struct json_writer *w, const struct send_text *t);
 
 #endif

@@ -4,9 +4,6 @@
 #include "base/json/json_members.h"
 #include "base/scope.h"
 #include "sync/send.h"
-#include "text/render_html.h"
-
-#include <string.h>
 
 static void put_original(struct json_writer *w, const void *bytes)
 {
@@ -16,32 +13,22 @@ static void put_original(struct json_writer *w, const void *bytes)
     w->out->failed = w->out->failed != SHOAL_OK ? w->out->failed : text.failed;
 }
 
-static void put_html(struct json_writer *w, const void *blocks)
-{
-    SCOPED(buf_release) struct buf html = buf_make(SEND_BODY_MAX);
-    const enum shoal_err rc = render_html(buf_slice(blocks), &html, NULL);
-    json_put_string(w, buf_slice(&html));
-    w->out->failed = w->out->failed != SHOAL_OK ? w->out->failed : rc;
-}
-
 static void put_warnings(struct json_writer *w, const void *lines)
 {
     json_put_lines(w, buf_slice(lines));
 }
 
-void sender__put_document(const struct sender *s, struct json_writer *w, const struct send_text *t)
+void sender__put_document(struct json_writer *w, const struct send_text *t)
 {
     const struct ingest_file *f = t->file;
-    const bool is_html = s->wants_html && strcmp(t->type, DOCUMENT_BLOCKS_TYPE) == 0;
-    const bool is_new_server = !s->is_old_server;
-    const bool has_reader = t->reader.len > 0 && is_new_server;
+    const bool has_reader = t->reader.len > 0;
     const bool has_readers = f->readers != NULL && t->kind != SEND_ORIGINAL;
     const bool is_copy = t->kind == SEND_COPY;
     const bool is_file = t->name != NULL;
     const bool has_text = !is_copy && !is_file && t->kind != SEND_ORIGINAL;
     JSON_PUT(
         w, KV("id", f->id), KV_IF(f->address != NULL, KV("source", f->address)),
-        KV("type", is_html ? "text/html" : t->type), KV("hash", f->hash), KV("size", f->bytes),
+        KV("type", t->type), KV("hash", f->hash), KV("size", f->bytes),
         KV_IF(has_readers, KV_RAW("readers", slice_from_str(f->readers))),
         KV_IF(f->metadata != NULL, KV_RAW("metadata", slice_from_str(f->metadata))),
         KV_IF(f->original != NULL && !t->is_part, KV_RAW("original", slice_from_str(f->original))),
@@ -50,12 +37,11 @@ void sender__put_document(const struct sender *s, struct json_writer *w, const s
         KV_IF(t->is_part, KV("last", t->is_last)),
         KV_IF(has_reader, KV("reader", buf_slice(&t->reader))),
         KV_IF(has_reader, KV("pages", t->pages)),
-        KV_IF(t->original.len > 0 && is_new_server, KV_BY("file", put_original, &t->original)),
+        KV_IF(t->original.len > 0, KV_BY("file", put_original, &t->original)),
         KV_IF(t->file_follows, KV_BOOL("file_follows", true)),
-        KV_IF(t->warnings.len > 0 && is_new_server, KV_BY("warnings", put_warnings, &t->warnings)),
+        KV_IF(t->warnings.len > 0, KV_BY("warnings", put_warnings, &t->warnings)),
         KV_IF(is_copy, KV_BOOL("reuse_ocr", true)), KV_IF(is_copy || is_file, KV("ocr", t->ocr)),
         KV_IF(is_file, KV_BY("data", put_original, &t->text)), KV_IF(is_file, KV("name", t->name)),
         KV_IF(is_file && !t->keeps_text, KV_BOOL("drop_original", true)),
-        KV_IF(has_text && is_html, KV_BY("text", put_html, &t->text)),
-        KV_IF(has_text && !is_html, KV("text", buf_slice(&t->text))));
+        KV_IF(has_text, KV("text", buf_slice(&t->text))));
 }

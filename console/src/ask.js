@@ -68,7 +68,7 @@ async function follow(response, reply, open) {
       passages = event.passages;
       const documents = new Set(passages.map((passage) => passage.document)).size;
       const read = `${count(passages.length, "passage")} of ${count(documents, "document")}`;
-      sources = event.sources ?? [];
+      sources = event.sources;
       fill(growing, waiting(`Reading ${read}`));
       fill(reply, growing, hitsView(sources, open));
     } else if (event.type === "step") {

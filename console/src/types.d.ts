@@ -229,7 +229,7 @@ interface Answer {
 }
 
 type AnswerEvent =
-  | { type: "passages"; passages: Citation[]; sources?: Citation[] }
+  | { type: "passages"; passages: Citation[]; sources: Citation[] }
   | { type: "step"; tool: string; detail: string }
   | { type: "token"; text: string }
   | { type: "citations"; citations: Citation[]; sentences: Sentence[]; passages?: Citation[] }

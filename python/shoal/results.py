@@ -295,13 +295,12 @@ class Answer:
     place: str | None = None
     #: That model has written the text. Otherwise it is taken from the documents.
     generated: bool = False
-    #: "verified", "unverified", "conflicting" or "no_answer". These three fields are None if the
-    #: server is of an earlier release.
-    verdict: str | None = None
+    #: "verified", "unverified", "conflicting" or "no_answer".
+    verdict: str = "no_answer"
     #: How likely it is that the answer is right, from 0 to 1.
-    confidence: float | None = None
+    confidence: float = 0.0
     #: The step that gave the answer, such as "read" or "compute".
-    step: str | None = None
+    step: str = ""
     #: With ``trace=True``, each step that was taken: its "step", "detail" and "ms".
     trace: tuple[Mapping[str, Any], ...] = ()
     #: The passage that came nearest, if there is no answer.
@@ -334,9 +333,9 @@ class Answer:
             model=told.get("model"),
             place=told.get("place"),
             generated=told.get("generated", False),
-            verdict=told.get("verdict"),
-            confidence=told.get("confidence"),
-            step=told.get("step"),
+            verdict=told.get("verdict", "no_answer"),
+            confidence=told.get("confidence", 0.0),
+            step=told.get("step", ""),
             trace=tuple(told.get("trace", ())),
             nearest=Passages.of([told["nearest"]])[0] if "nearest" in told else None,
             sources=Passages.of(told.get("sources", ())),

@@ -1,16 +1,13 @@
-"""What worked with an earlier version works with this one: a data directory that its server left is
-opened whole and answers as it did there, and a program that was built with its libshoal.so is
-answered as it was. earlier/write.py has made both."""
+"""A data directory that the server of an earlier version left is opened whole, and answers as it
+did there. earlier/write.py has made it."""
 
 import contextlib
 import json
 import pathlib
-import platform
-import re
 import subprocess
 
 import pytest
-from shoald import Shoald, scaled, wait_for_copies
+from shoald import Shoald, wait_for_copies
 
 ARCHIVES = sorted((pathlib.Path(__file__).parent / "earlier").glob("*.tar.xz"))
 # The archives' deletions are overdue by today's clock. Erasing them changes the IDF, and so scores.
@@ -78,20 +75,3 @@ def test_its_snapshot_is_restored(earlier):
         server.ok("PUT", "/collections/victim/snapshots/recover",
                   {"location": f"file://{snapshot.resolve()}"})
         check_answers(server, earlier)
-
-
-def without_times(text):
-    return re.sub(r'"time":[0-9.e-]+', '"time":0', text)
-
-
-def test_its_client_is_answered(earlier):
-    if platform.machine() != "x86_64" or " avx2 " not in pathlib.Path("/proc/cpuinfo").read_text():
-        pytest.skip("the client was built for x86-64 with AVX2")
-    if "libsimdjson.so.14 " not in subprocess.check_output(["/sbin/ldconfig", "-p"], text=True):
-        pytest.skip("the client was built for Debian 12, and needs its libsimdjson14")
-    with Shoald(earlier / "data", args=UNERASED) as server:
-        url = server.nng.replace("tcp:", "shoal:")
-        ran = subprocess.run([earlier / "client" / "client", url], capture_output=True, text=True,
-                             check=False, timeout=scaled(60))
-    assert (ran.returncode, ran.stderr) == (0, "")
-    assert without_times(ran.stdout) == without_times((earlier / "said.txt").read_text())

@@ -166,6 +166,8 @@ PASSAGE = {"number": 1, "document": "rules", "title": "Rules", "section": "", "l
 TOKENS = ["The gate opens at six. [1]", " It stays open for the whole day [1].",
           "\n\n```\nopen --gate north --and-keep-it-open\n```"]
 
+PASSAGE["excerpt"] = {"begin": PASSAGE["text"].index("The gate"), "end": len(PASSAGE["text"]),
+                      "keywords": "gate open"}
 UNSURE = "I am not sure of an answer. The sources may have it."
 GATE, DOGS, FEES = "The gate opens at six.", "Dogs stay on a lead.", "A berth costs 14 euros."
 HITS = [{**PASSAGE, "id": name, "document": name, "title": name, "text": text, "quote": text,
@@ -199,17 +201,14 @@ REPLIES = {
 
 
 class Server(http.server.BaseHTTPRequestHandler):
-    """It does not know `highlight`, as earlier releases do not."""
+    """It gives prepared replies, so that their layout can be tested without a model."""
 
     def log_message(self, *_):
         pass
 
     def do_POST(self):
         request = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
-        if "highlight" in request:
-            self.send(400, json.dumps({"status": {"error": 'unknown key "highlight"',
-                                                  "code": "parse_failed"}}))
-        elif request.get("question") in REPLIES:
+        if request.get("question") in REPLIES:
             self.stream(REPLIES[request["question"]])
         elif self.path.endswith("/ask"):
             cited = {**PASSAGE, "quote": "The gate opens\nat six. It closes at ten."}
@@ -238,37 +237,37 @@ class Server(http.server.BaseHTTPRequestHandler):
 
 
 @pytest.fixture(scope="module")
-def earlier():
+def prepared():
     with http.server.ThreadingHTTPServer(("127.0.0.1", 0), Server) as server:
         threading.Thread(target=server.serve_forever, args=[0.01], daemon=True).start()
         yield ["--url", f"http://127.0.0.1:{server.server_port}"]
         server.shutdown()
 
 
-def test_an_earlier_server_gives_hits_and_lines(shell, earlier):
-    found = shell.shown(*earlier, "search", "town", "When does the gate open?")
+def test_a_warning_is_shown_once_behind_hits_and_lines(shell, prepared):
+    found = shell.shown(*prepared, "search", "town", "When does the gate open?")
     assert found.lines[0] == "rules:3 § Rules  (fits 90 %)" and found.matches == ["gate", "opens"]
     assert found.text.count("Swimming") < 5
-    lines = shell.shown(*earlier, "grep", "town", "gate")
+    lines = shell.shown(*prepared, "grep", "town", "gate")
     assert lines.lines == ["rules", "8:The gate opens", "9:The gate opens"]
     assert found.notes == lines.notes == "shoal: 2 files were left out\n"
 
 
-def test_an_answer_is_not_repeated_by_its_citation(shell, earlier):
-    shown = shell.shown(*earlier, "ask", "town", "When does the gate open?", columns=32)
+def test_an_answer_is_not_repeated_by_its_citation(shell, prepared):
+    shown = shell.shown(*prepared, "ask", "town", "When does the gate open?", columns=32)
     assert shown.lines == ["The gate opens at six. [1] It", "stays open for the whole day",
                            "[1].", "", "    open --gate north --and-keep-it-open", "",
                            "[1] rules:3 § Rules", "    It closes at ten."]
     assert shown.notes == "shoal: 2 files were left out\n"
-    assert "after asking tiny at worker" in shell.piped(*earlier, "ask", "town", "When?").text
+    assert "after asking tiny at worker" in shell.piped(*prepared, "ask", "town", "When?").text
 
 
-def test_an_unsure_reply_leads_with_the_best_passage(shell, earlier):
-    assert shell.shown(*earlier, "ask", "town", "abstains").lines == [
+def test_an_unsure_reply_leads_with_the_best_passage(shell, prepared):
+    assert shell.shown(*prepared, "ask", "town", "abstains").lines == [
         "a:3", f"    {DOGS} {FEES}", "    (best match, not a verified answer)", "", "(A note.)", "",
         "Other sources:", "b:3", f"    Ring twice. {GATE} Mind the step.", "",
         "c:3", "    Cats may roam.", "    [...]", "    Bring a bag."]
-    piped = shell.piped(*earlier, "ask", "town", "abstains").text
+    piped = shell.piped(*prepared, "ask", "town", "abstains").text
     assert piped.startswith(f"{UNSURE}\n\n(A note.)\n\nSources:\n- a  (score 0.500)")
     assert piped.count(DOGS) == 2
 
@@ -277,8 +276,8 @@ def test_an_unsure_reply_leads_with_the_best_passage(shell, earlier):
     ("refuses", "Sources:", "no answer was confirmed"), ("fails", "a:3", "model has failed"),
     ("quotes", "[1] b:3", "not a verified answer)"),
     ("is sure", GATE, "\n[1] b:3\n"), ("adds up", f"{GATE} [1]", "Sum of Fee: 245")])
-def test_no_reply_has_an_apology_a_percentage_or_a_repeat(shell, earlier, question, first, wanted):
-    shown = shell.shown(*earlier, "ask", "town", question)
+def test_no_reply_has_an_apology_a_percentage_or_a_repeat(shell, prepared, question, first, wanted):
+    shown = shell.shown(*prepared, "ask", "town", question)
     assert shown.lines[0] == first and wanted in shown.text
     assert [shown.text.count(sentence) for sentence in (GATE, DOGS, FEES)] == [1, 1, 1]
     assert "not sure" not in shown.text and "%" not in shown.text

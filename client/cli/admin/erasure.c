@@ -24,7 +24,7 @@ int erasure_request(const struct cli *cli, const char *route, const struct json_
     struct json_value nodes;
     CLI_TRY(cli_call(cli, route, body, &reply));
     if (!json_get(reply.result, "receipt", &receipt) || !json_get(receipt, "nodes", &nodes)) {
-        return cli_fail("it is deleted, but the server is too old to erase it from its disks");
+        return cli_fail("the server's answer has no receipt");
     }
     if (cli_wants_json(cli)) {
         CLI_TRY(cli_print_json(reply.result));

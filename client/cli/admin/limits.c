@@ -64,8 +64,7 @@ int limits_show_costs(struct cli *cli)
     return cli_perform(cli, &(struct cli_form){ .route = route, .print = print_costs });
 }
 
-/* A server without prices is not asked for costs, which need the catalog's leader. One of an
- * earlier version has neither. */
+/* A server without prices is not asked for costs, which need the catalog's leader. */
 static int append_costs(struct cli *cli)
 {
     SCOPED(cli_reply_release) struct cli_reply reply = { 0 };

@@ -52,7 +52,7 @@ static size_t note_missing(struct json_value backup, bool is_quiet)
     return cli_len(backup, "missing");
 }
 
-/* An earlier server makes a partial backup unasked. A script must not take that for a good one. */
+/* A server of 0.6.0 makes a partial backup unasked. A script must not take that for a good one. */
 static int create(struct cli *cli)
 {
     SCOPED(cli_reply_release) struct cli_reply reply = { 0 };
@@ -80,7 +80,7 @@ static int list(struct cli *cli)
     const bool has_backups = strcmp(cli->words[0], "list") == 0;
     CLI_TRY(cli_call(cli, "GET /v1/snapshots", NULL, &reply));
     if (!has_backups && !json_get(json_root(reply.doc), "sleeping", &reply.result)) {
-        return cli_fail("the server is of a version that does not list them");
+        return cli_fail("the server's answer does not list them");
     }
     if (cli_wants_json(cli)) {
         return cli_print_json(reply.result);
@@ -144,13 +144,13 @@ static int restore(struct cli *cli)
     SCOPED(cli_reply_release) struct cli_reply reply = { 0 };
     struct json_value report;
     CLI_TRY(cli_send(cli, &reply));
-    if (!json_get(json_root(reply.doc), "restored", &report)) { /* The server is an earlier one. */
-        printf("restored %s\n", cli->words_len == 3 ? cli->words[2] : "all collections of it");
-    } else if (cli_wants_json(cli)) {
-        return cli_print_json(report);
-    } else {
-        print_report(report);
+    if (!json_get(json_root(reply.doc), "restored", &report)) {
+        return cli_fail("the server's answer does not say what was restored");
     }
+    if (cli_wants_json(cli)) {
+        return cli_print_json(report);
+    }
+    print_report(report);
     return CLI_OK;
 }
 

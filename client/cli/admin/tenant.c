@@ -39,7 +39,7 @@ static const struct cli_listing tenants = {
     .columns = { { "tenant", .cell = "{name|?}" },
                  { "parent", .cell = "{parent|-}" },
                  { "keys", .cell = "{keys:len}" },
-                 { "weight", .cell = "[{weight:n}|1]" }, /* An earlier server tells none. */
+                 { "weight", .cell = "{weight:n}" },
                  { "limits", TABLE_CUT_END, .cell = "[{limits}|-]" },
                  { "zones", .cell = "{zones:join,|-}" } },
 };

@@ -29,7 +29,6 @@ enum shoal_err ask_send(const struct cli *cli, const struct json_kv *question,
 {
     SCOPED(buf_release) struct buf body = buf_make(CLI_BODY_MAX);
     char text[SHOAL_WHY_MAX];
-    /* An earlier server would refuse "effort", so its default is not sent. */
     TRY(JSON_BUILD(&body, cli_members(question), cli_option(cli, "limit", "limit"),
                    cli_option(cli, "instructions", "instructions"),
                    cli_option(cli, "effort", "effort"), search_tuning(cli), cli_shard_key(cli),
@@ -426,14 +425,12 @@ static void print_event(struct printed_answer *a, struct json_value v)
 static void take_passages(struct printed_answer *a, struct json_value v, struct json_value passages)
 {
     struct json_value sources;
-    keep_error(a, hit_display_read(passages, slice_from_str(a->outcome->question), &a->arena,
-                                   &a->passages));
+    keep_error(a, hit_display_read(passages, &a->arena, &a->passages));
     for (size_t i = 0; i < a->passages.len; i++) {
         answer_display_learn(&a->screen, &a->passages.list[i].text.blocks);
     }
     if (json_get(v, "sources", &sources)) {
-        keep_error(a, hit_display_read(sources, slice_from_str(a->outcome->question), &a->arena,
-                                       &a->sources));
+        keep_error(a, hit_display_read(sources, &a->arena, &a->sources));
         a->is_held = a->is_terminal && a->sources.len > 0 && !json_is_true(v, "writing");
     }
     if (a->is_terminal && json_is_true(v, "writing")) { /* People read them while they wait. */
@@ -500,17 +497,12 @@ static int print_attempt(struct cli *cli, struct json_kv question, struct ask_ou
         .is_folder = cli->folder != NULL,
         .is_repeated = *is_put_off,
     };
-    const bool highlights = !a.json;
     arena_init(&a.arena, HIT_DISPLAY_BYTES_MAX);
     buf_init(&a.said, HIT_DISPLAY_BYTES_MAX);
     buf_init(&a.shown, HIT_DISPLAY_BYTES_MAX);
     answer_display_init(&a.screen, &a.arena);
     enum shoal_err rc = ask_send(
-        cli, JSON_KVS(KV_IF(highlights, KV_BOOL("highlight", true)), question), on_event, &a, &why);
-    if (rc != SHOAL_OK && highlights && err_has_cause(&why, ERR_CAUSE_UNKNOWN_HIGHLIGHT)) {
-        err_clear(&why);
-        rc = ask_send(cli, JSON_KVS(question), on_event, &a, &why);
-    }
+        cli, JSON_KVS(KV_IF(!a.json, KV_BOOL("highlight", true)), question), on_event, &a, &why);
     print_held(&a);
     if (a.rc != SHOAL_OK) {
         rc = err_set(&why, a.rc, "the answer cannot be printed: %s", err_text(a.rc));

@@ -116,12 +116,11 @@ static void judge_passages(struct eval_question *q, struct json_value passages)
     q->ndcg = ideal > 0 ? fmin(1, gain / ideal) : 0; /* Two names may mean one document. */
 }
 
-/* An earlier server sends no sources. Its passages begin with those that the answer cites. */
 static enum shoal_err judge_hits(struct eval_question *q, struct json_value response)
 {
     struct json_value hits;
     struct json_value hit;
-    if (!json_get(response, "sources", &hits) && !json_get(response, "passages", &hits)) {
+    if (!json_get(response, "sources", &hits)) {
         return SHOAL_OK;
     }
     SCOPED(buf_release) struct buf text = buf_make(RESPONSE_BYTES_MAX);

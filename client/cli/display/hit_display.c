@@ -22,32 +22,13 @@
 
 /* --- reading ---------------------------------------------------------------------------------- */
 
-/* Does for an earlier server what a later one does itself, but without its reranker. */
-static enum shoal_err choose(struct slice question, struct arena *arena, struct shown_hit *out)
+static enum shoal_err read_hit(struct json_value passage, struct arena *arena,
+                               struct shown_hit *out)
 {
-    struct parts parts;
-    struct words *keywords = &out->keywords;
-    struct buf text;
-    size_t kept = 0;
-    buf_init(&text, arena->max);
-    for (size_t i = 0; i < keywords->len; i++) {
-        const struct word w = keywords->list[i];
-        if (w.content) {
-            keywords->list[kept++] = w;
-            (void)buf_printf(&text, "%.*s ", (int)(w.end - w.begin), question.data + w.begin);
-        }
+    struct json_value excerpt;
+    if (!json_get(passage, "excerpt", &excerpt)) {
+        return SHOAL_EPROTO;
     }
-    keywords->len = kept;
-    TRY(buf_keep(&text, arena, &question));
-    TRY(parts_of(&out->text.blocks, PASSAGE_PARTS_MAX, arena, &parts));
-    return hit_text_choose(&parts, question, SLICE_LIT(""), arena, &out->text.piece);
-}
-
-static enum shoal_err read_hit(struct json_value passage, struct slice question,
-                               struct arena *arena, struct shown_hit *out)
-{
-    struct json_value excerpt = passage;
-    const bool has_excerpt = json_get(passage, "excerpt", &excerpt);
     const struct fragment f = { .text = cli_text(passage, "text", ""),
                                 .blocks = cli_text(excerpt, "blocks", ""),
                                 .begin = json_u64_or(passage, "begin", 0),
@@ -59,25 +40,21 @@ static enum shoal_err read_hit(struct json_value passage, struct slice question,
                                          .line = f.line,
                                          .is_ocr = json_is_true(passage, "ocr") },
                                .page = json_u64_or(excerpt, "page", f.page) };
-    question = has_excerpt ? cli_text(excerpt, "keywords", "") : question;
     TRY(fragment_read(&f, arena, &out->text.blocks));
-    TRY(words_of(question, arena, &out->keywords));
-    if (!has_excerpt) {
-        return choose(question, arena, out);
-    }
+    TRY(words_of(cli_text(excerpt, "keywords", ""), arena, &out->keywords));
     const uint64_t end = json_u64_or(excerpt, "end", 0);
     out->text.piece = line_from(slice_make(f.text.data, end < f.text.len ? end : f.text.len),
                                 json_u64_or(excerpt, "begin", 0));
     return SHOAL_OK;
 }
 
-enum shoal_err hit_display_read(struct json_value passages, struct slice question,
-                                struct arena *arena, struct shown_hits *out)
+enum shoal_err hit_display_read(struct json_value passages, struct arena *arena,
+                                struct shown_hits *out)
 {
     *out = (struct shown_hits){ arena_array(arena, json_len(passages) + 1, sizeof(*out->list)), 0 };
     TRY_ALLOC(out->list);
     CLI_EACH (passage, passages, "") {
-        TRY(read_hit(passage, question, arena, &out->list[out->len]));
+        TRY(read_hit(passage, arena, &out->list[out->len]));
         out->len++;
     }
     return SHOAL_OK;

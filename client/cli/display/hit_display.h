@@ -25,10 +25,10 @@ struct shown_hits {
     size_t len;
 };
 
-/* Reads an array of passages. If the server has given no excerpts, they are chosen by the question.
- * *out borrows from the array and the arena. SHOAL_ENOMEM, SHOAL_ETOOBIG. */
-SHOAL_MUST_CHECK enum shoal_err hit_display_read(struct json_value passages, struct slice question,
-                                                 struct arena *arena, struct shown_hits *out);
+/* Reads an array of passages that were asked for with "highlight". *out borrows from the array and
+ * the arena. SHOAL_EPROTO: one has no excerpt. SHOAL_ENOMEM, SHOAL_ETOOBIG. */
+SHOAL_MUST_CHECK enum shoal_err hit_display_read(struct json_value passages, struct arena *arena,
+                                                 struct shown_hits *out);
 /* Takes out of the hit's piece the sentences, rows and listings that `shown` has, and appends the
  * rest to that. `shown` is text as clean_line writes it. SHOAL_ENOMEM, SHOAL_ETOOBIG. */
 SHOAL_MUST_CHECK enum shoal_err hit_display_omit(struct shown_hit *hit, struct buf *shown,

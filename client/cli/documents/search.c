@@ -2,7 +2,6 @@
  * shoal context: such passages as the text of a prompt. */
 #include "client/cli/documents/search.h"
 
-#include "base/err_cause.h"
 #include "base/hash.h"
 #include "client/cli/admin/nearest.h"
 #include "client/cli/core/command.h"
@@ -63,18 +62,13 @@ struct search_call search_call_of(struct cli *cli, const char *route)
 
 int search_call_send(struct search_call *call, const struct json_kv *body, struct cli_reply *reply)
 {
-    /* The body may borrow from the last reply, and may be needed twice. */
+    /* The body may borrow from the last reply. */
     SCOPED(cli_reply_release) struct cli_reply last = { .doc = TAKE(reply->doc) };
     struct errbuf why = { 0 };
-    enum shoal_err rc = cli_fetch(
+    const enum shoal_err rc = cli_fetch(
         call->cli, call->route,
         JSON_KVS(KV_IF(call->highlights, KV_BOOL("highlight", true)), cli_members(body)), reply,
         &why);
-    if (rc != SHOAL_OK && call->highlights && err_has_cause(&why, ERR_CAUSE_UNKNOWN_HIGHLIGHT)) {
-        call->highlights = false;
-        err_clear(&why);
-        rc = cli_fetch(call->cli, call->route, body, reply, &why);
-    }
     return cli_report(rc, &why);
 }
 
@@ -111,12 +105,12 @@ static int print_passages(struct json_value list)
     return table_print(&t);
 }
 
-static int show_passages(struct json_value list, struct slice question, bool shows_weak)
+static int show_passages(struct json_value list, bool shows_weak)
 {
     SCOPED(arena_release) struct arena arena = arena_make(HIT_DISPLAY_BYTES_MAX);
     struct shown_hits hits;
     size_t weak = 0;
-    CLI_TRY(cli_report(hit_display_read(list, question, &arena, &hits), NULL));
+    CLI_TRY(cli_report(hit_display_read(list, &arena, &hits), NULL));
     for (size_t i = 0; i < hits.len; i++) {
         if (!shows_weak && i >= HITS_ALWAYS_SHOWN &&
             hit_text_is_weak(cli_number(hits.list[i].place, "relevance"),
@@ -165,8 +159,7 @@ static int print_answer(struct cli *cli, struct json_value result)
         return CLI_OK;
     }
     if (terminal_is(stdout)) {
-        return show_passages(list, slice_from_str(cli->words[1]),
-                             config_is_set(cli->options, "limit"));
+        return show_passages(list, config_is_set(cli->options, "limit"));
     }
     return print_passages(list);
 }

@@ -16,8 +16,7 @@ struct search_call {
 };
 
 struct search_call search_call_of(struct cli *cli, const char *route);
-/* Does as cli_call(), but leaves the warning to the next function. An earlier server is asked again
- * without the matches. */
+/* Does as cli_call(), but leaves the warning to the next function. */
 int search_call_send(struct search_call *call, const struct json_kv *body, struct cli_reply *reply);
 /* Prints the reply's warning behind the output so far, unless the last reply had it too. */
 void search_call_warn(struct search_call *call, const struct cli_reply *reply);

@@ -165,8 +165,7 @@ static enum shoal_err enter(struct folder_server *s, struct errbuf *why)
 
 struct folder_launch {
     char program[DISK_PATH_MAX];
-    char version[LINE_BYTES_MAX]; /* with the program's time; strverscmp() orders these */
-    char hash[FOLDER_SETTINGS_MAX];
+    char version[LINE_BYTES_MAX];           /* with the program's time; strverscmp() orders these */
     const struct folder_settings *settings; /* NULL: it is a bare server */
     char http[FOLDER_ADDRESS_MAX];
 };
@@ -177,7 +176,7 @@ static enum shoal_err plan_launch(struct folder_launch *l, struct errbuf *why)
                                            .does = "keeps a folder's index",
                                            .variable = SIBLING_SHOALD_VARIABLE };
     struct stat st;
-    *l = (struct folder_launch){ .hash = "bare", .http = ANY_PORT };
+    *l = (struct folder_launch){ .http = ANY_PORT };
     const enum shoal_err rc = sibling_find(&shoald, l->program, sizeof(l->program), why);
     (void)snprintf(l->version, sizeof(l->version), "%s %lld", shoal_version(),
                    rc == SHOAL_OK && stat(l->program, &st) == 0 ? (long long)st.st_mtime : 0);
@@ -309,8 +308,7 @@ static enum shoal_err start(struct folder_server *s, struct folder_launch *l, st
     digest_of(bytes, sizeof(bytes), key);
     bool ok = write_file(s, ".shoalignore", SLICE_LIT("*\n")) &&
               write_file(s, "key", slice_from_str(key)) &&
-              write_file(s, "program", slice_from_str(l->version)) &&
-              write_file(s, "settings", slice_from_str(l->hash)) && write_record(s, l, key);
+              write_file(s, "program", slice_from_str(l->version)) && write_record(s, l, key);
     for (size_t i = 0; i < 3 && ok; i++) {
         fds[i] = open_file(s, names[i], O_WRONLY | O_CREAT | O_TRUNC | O_APPEND);
         ok = fds[i] >= 0;
@@ -356,23 +354,15 @@ static struct slice read_record(const struct folder_server *s, struct buf *room)
     return is_its ? buf_part(room, DIGEST_HEX_LEN, room->len - DIGEST_HEX_LEN) : SLICE_LIT("");
 }
 
-/* A server that a command of version 0.4 has started has only the hash of all its settings, so any
- * difference may be one of providers. `room` holds the names of the result. */
+/* A server without a record, such as a bare one, serves no command's settings. `room` holds the
+ * names of the result. */
 static struct settings_difference compare(const struct folder_server *s,
                                           const struct folder_launch *l, struct buf *room)
 {
-    char text[LINE_BYTES_MAX + FOLDER_SETTINGS_MAX];
-    struct settings_difference d = { .is_outdated = false };
+    char text[LINE_BYTES_MAX];
     const struct slice record = read_record(s, room);
-    if (record.len > 0) {
-        d = folder_settings_compare(l->settings, record);
-    } else {
-        read_end(s, "settings", text, FOLDER_SETTINGS_MAX);
-        if (strncmp(text, l->hash, strcspn(l->hash, " ")) != 0) {
-            d.lacked[SETTING_PROVIDER] = SLICE_LIT("the settings");
-            return d; /* Its commands would replace a newer server again. */
-        }
-    }
+    struct settings_difference d = folder_settings_compare(l->settings, record);
+    d.is_outdated |= record.len == 0;
     read_end(s, "program", text, LINE_BYTES_MAX);
     d.is_outdated |= strverscmp(l->version, text) > 0;
     return d;
@@ -459,7 +449,6 @@ static enum shoal_err try_join(struct folder_server *s, const struct folder_join
     if (rc == SHOAL_OK && (rc = plan_launch(&l, why)) == SHOAL_OK &&
         (rc = folder_settings_load(l.program, &settings, why)) == SHOAL_OK) {
         l.settings = &settings;
-        folder_settings_print(&settings, l.hash);
         rc = share_or_start(s, joiner, &l, may_wait, why);
     }
     if (rc == SHOAL_OK) {
@@ -587,9 +576,6 @@ void folder_server_release(struct folder_server *s)
     const bool is_last = folder_settings_end_with_command() &&
                          folder_server_lock(s, LOCK_DOOR, F_WRLCK, NULL) == SHOAL_OK &&
                          folder_lock_held(s->lock_fd, LOCK_USERS) == F_UNLCK;
-    if (is_last) { /* The server of an earlier version waits for this. */
-        folder_lock_drop(s->lock_fd, LOCK_USERS);
-    }
     if ((s->is_bare || is_last) && end_server(s, &why) != SHOAL_OK) {
         cli_note(why.text);
     }

@@ -10,7 +10,6 @@
  *     key       The server's key.
  *     program   The version and the time of the program.
  *     started   The server's key, and the record of what it was started with (folder_settings.h).
- *     settings  The same as one hash, for the commands of version 0.4.
  *     http      Its last HTTP address, which the next start tries first.
  *     ready     The server's standard output: one line with its addresses.
  *     log       The server's standard error.

@@ -100,21 +100,6 @@ static uint64_t hash_setting(const char *variable, size_t name_len)
     return hash64_seeded(value, strlen(value), seed);
 }
 
-void folder_settings_print(const struct folder_settings *s, char out[FOLDER_SETTINGS_MAX])
-{
-    char names[FOLDER_SETTINGS_MAX - HASH_LEN] = "";
-    uint64_t sum = 0;
-    for (char **e = s->environment; *e != NULL; e++) {
-        if (letter_of(s->environment, *e) != '\0') {
-            const size_t len = strcspn(*e, "=");
-            const size_t at = strlen(names);
-            sum += hash_setting(*e, len);
-            (void)snprintf(names + at, sizeof(names) - at, " %.*s", (int)len, *e);
-        }
-    }
-    (void)snprintf(out, FOLDER_SETTINGS_MAX, "%0*" PRIx64 "%s", HASH_LEN, sum, names);
-}
-
 uint64_t folder_settings_providers(void)
 {
     uint64_t sum = 0;

@@ -13,8 +13,6 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#define FOLDER_SETTINGS_MAX 512
-
 struct folder_settings {
     struct arena arena;
     char **environment; /* the command's, with what the file adds */
@@ -48,9 +46,6 @@ bool folder_settings_are_outdated(struct slice record);
 struct settings_difference folder_settings_compare(const struct folder_settings *s,
                                                    struct slice record);
 
-/* Writes a hash of all settings, and then their names, each behind a blank. Commands of version 0.4
- * use a server only if they have the same hash. */
-void folder_settings_print(const struct folder_settings *s, char out[FOLDER_SETTINGS_MAX]);
 /* Returns a hash of the command's own variables that may name providers, or 0 if there are none.
  * The providers of the settings file are named for all folders, and do not count. */
 uint64_t folder_settings_providers(void);
