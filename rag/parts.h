@@ -18,7 +18,6 @@ struct rag_parts {
     const char *source_roots; /* as in rag/source/source_roots.h */
     struct retention *retention;
     const struct converters *converters;
-    bool titles_by_heading; /* A file without a title gets its first heading, and not its name. */
 };
 
 static inline struct rag_parts *rag_parts(struct gateway *g)

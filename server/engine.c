@@ -197,7 +197,6 @@ static enum shoal_err open_gateway(struct engine *e, const struct engine_config 
         .limiter = config->limiter,
         .helpers = e->helpers,
         .module = config->module,
-        .inherits_tenants = config->inherits_tenants,
         .metrics = config->metrics,
         .clock = config->clock,
         .rand = config->rand,

@@ -41,7 +41,6 @@ struct engine_config {
     struct metrics *metrics;
     const struct clock *clock;
     const struct rand_source *rand;
-    bool inherits_tenants; /* as in struct gateway_config */
 
     unsigned builder_threads;          /* merges at once; 0: 1 */
     struct build_budget_config budget; /* but for merges_max */

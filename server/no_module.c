@@ -63,7 +63,6 @@ static const struct config_option rows[] = {
     UNUSED("prompt-cache"), UNUSED("labels"), UNUSED("scheduler"), UNUSED("pin"),
     UNUSED("worker-wait"), UNUSED("document-embedder"), UNUSED("keep-responses"),
     UNUSED("keep-uploads"), UNUSED("keep-bytes"),
-    ABSENT("heading-titles", CONFIG_BOOL, "Has no effect."),
 };
 /* clang-format on */
 static const struct module_rows options[] = { { "log-format", MODULE_ROWS(rows) },

@@ -68,15 +68,6 @@ static bool is_further_path(const char *word)
     return folder_is_path(word) && (strchr("./~", word[0]) != NULL || access(word, F_OK) == 0);
 }
 
-size_t arguments_count_text(const char *const *words, size_t len)
-{
-    size_t at = 2;
-    while (at < len && folder_is_path(words[1]) && is_further_path(words[at])) {
-        at++;
-    }
-    return at < len ? len - at : 0;
-}
-
 /* Returns how many words stand before the files and folders at the end. */
 static size_t count_before_paths(const struct cli *cli)
 {

@@ -13,8 +13,6 @@ int arguments_check(int argc, char **argv);
 /* Runs the command with its paths as one word, and its text as one. */
 int arguments_run(struct cli *cli, const struct cli_command *command, bool has_paths);
 
-/* Returns how many of the words, which begin with a command's name, are its text. */
-size_t arguments_count_text(const char *const *words, size_t len);
 /* Returns whether the text comes first and paths follow, as for grep(1). That is also how a
  * collection is searched for a path. */
 bool arguments_have_paths_last(const struct cli *cli, const struct cli_command *command);

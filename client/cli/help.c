@@ -261,32 +261,6 @@ static struct slice word_behind(const struct cli_form *u, const char *const *wor
     return word;
 }
 
-/* Of the forms that the words fit, the one with the most literal words counts: that is
- * "documents NAME show ID..." for "documents notes show". */
-bool help_lacks_word(const char *const *words, size_t words_len)
-{
-    size_t best = 0;
-    bool lacks = false;
-    for (size_t i = 0; usage_at(i) != NULL; i++) {
-        const char *at = usage_at(i)->words;
-        struct slice word = cli_form_next_word(&at);
-        size_t literals = 0;
-        size_t n = 0;
-        while (n < words_len && word.len > 0 &&
-               (!cli_form_is_literal(word) || slice_is(word, words[n]))) {
-            literals += cli_form_is_literal(word);
-            word = cli_form_next_word(&at);
-            n++;
-        }
-        const bool is_complete = word.len == 0 || word.data[0] == '[';
-        if (!cli_form_is_literal(word) && literals > 0 && literals >= best) {
-            lacks = !is_complete && (lacks || literals > best);
-            best = literals;
-        }
-    }
-    return lacks;
-}
-
 static void print_collections(const struct config *c)
 {
     SCOPED(cli_reply_release) struct cli_reply reply = { 0 };

@@ -29,7 +29,5 @@ int help_complete(int words_len, char *const *words);
 
 /* Returns whether the option is for the command that the words begin with. */
 bool help_allows(const struct config_option *option, const char *const *words, size_t words_len);
-/* Returns whether the words begin a form of a command, and complete none. */
-bool help_lacks_word(const char *const *words, size_t words_len);
 
 #endif

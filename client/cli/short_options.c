@@ -1,15 +1,11 @@
 #include "client/cli/short_options.h"
 
-#include "client/cli/arguments.h"
 #include "client/cli/commands.h"
 #include "client/cli/core/options.h"
-#include "client/cli/core/terminal.h"
-#include "client/cli/help.h"
 
 #include <ctype.h>
 #include <stdio.h>
 #include <string.h>
-#include <unistd.h>
 
 const struct short_option short_options[] = {
     { 'h', NULL, NULL, "--help", NULL },
@@ -33,10 +29,6 @@ struct expansion {
     struct arena *arena;
     char **argv; /* ends with NULL */
     const char *command;
-
-    const char **words; /* the arguments, without the words that may be short options */
-    size_t words_len;
-    size_t candidates; /* how many of those there are */
 
     char **out;
     size_t out_len;
@@ -102,43 +94,15 @@ static size_t option_len(const struct expansion *x, char *const *at)
     return at[1] != NULL && option != NULL && option->kind != CONFIG_BOOL ? 2 : 1;
 }
 
-static void find_words(struct expansion *x)
+/* Returns the first word that is neither an option nor the value of one, or "". */
+static const char *find_command(const struct expansion *x)
 {
-    bool has_options = true;
-    x->words_len = x->candidates = 0;
-    for (char **at = x->argv + 1; *at != NULL;) {
-        const size_t len = has_options ? option_len(x, at) : 0;
-        has_options = has_options && strcmp(*at, "--") != 0;
-        if (len == 0) {
-            x->words[x->words_len++] = *at;
-        }
-        x->candidates += len > 0 && (*at)[1] != '-';
-        at += len > 0 ? len : 1;
+    char **at = x->argv + 1;
+    while (*at != NULL && strcmp(*at, "--") != 0 && option_len(x, at) > 0) {
+        at += option_len(x, at);
     }
-}
-
-/* `place` is the number of arguments before the word. */
-static bool is_argument(const struct expansion *x, char *const *at, size_t place)
-{
-    const char *letter = skip_flags(*at, x->command);
-    const bool is_known = *letter == '\0' || find(*letter, x->command) != NULL;
-    const struct cli_command *command = cli_find_command(x->command);
-    const bool has_path = x->words_len > 1 && folder_is_path(x->words[1]);
-    if (command == NULL || place == 0 || (place == 1 && has_path) || strcmp(*at, "-h") == 0) {
-        return false;
-    }
-    const size_t text_len = command->takes_text ? arguments_count_text(x->words, x->words_len) : 0;
-    const bool is_last = place == x->words_len;
-    if (x->candidates == 1 && (!is_known || (is_last && option_len(x, at) == 1)) &&
-        (help_lacks_word(x->words, x->words_len) || (command->takes_text && text_len == 0))) {
-        return true;
-    }
-    if (!command->takes_text) {
-        return !is_known && access(*at, F_OK) == 0;
-    }
-    /* Scripts of earlier releases rely on text such as "rm -rf" without quotation marks. */
-    return place > x->words_len - text_len &&
-           (!terminal_is(stdout) || (text_len > 1 && (!is_known || !is_last)));
+    at += *at != NULL && strcmp(*at, "--") == 0;
+    return *at != NULL ? *at : "";
 }
 
 static int refuse(const struct expansion *x, const char *word, char letter)
@@ -194,21 +158,15 @@ static int expand_word(struct expansion *x, char *const *at)
 
 static int expand(struct expansion *x)
 {
-    size_t place = 0;
     char **at = x->argv + 1;
     x->out[x->out_len++] = x->argv[0];
     while (*at != NULL && strcmp(*at, "--") != 0) {
         const size_t len = option_len(x, at);
-        const bool is_short = len > 0 && (*at)[1] != '-';
-        if (is_short && !is_argument(x, at, place)) {
+        if (len > 0 && (*at)[1] != '-') {
             CLI_TRY(expand_word(x, at));
             at += len;
             continue;
         }
-        if (is_short) {
-            cli_notef("%s is taken as text: put an option before the text, or -- before this", *at);
-        }
-        place += len == 0;
         x->out[x->out_len++] = *at++;
         if (len == 2) {
             x->out[x->out_len++] = *at++;
@@ -233,14 +191,11 @@ int short_options_expand(struct arena *arena, int *argc, char ***argv)
     for (int i = 0; i < *argc; i++) {
         room += 1 + (is_candidate(x.argv[i], NULL) ? strlen(x.argv[i]) : 0);
     }
-    x.words = (const char **)arena_array(arena, room, sizeof(*x.words));
     x.out = (char **)arena_array(arena, room, sizeof(*x.out));
-    if (x.words == NULL || x.out == NULL) {
+    if (x.out == NULL) {
         return cli_fail(err_text(SHOAL_ENOMEM));
     }
-    find_words(&x); /* An option before the command may have a value. */
-    x.command = x.words_len > 0 ? x.words[0] : "";
-    find_words(&x);
+    x.command = find_command(&x);
     const int code = expand(&x);
     *argc = (int)x.out_len;
     *argv = x.out;

@@ -1,9 +1,7 @@
 /* Short options: those of grep and ripgrep that `shoal` has long ones for.
  *
- * A word that is a dash, a letter and further letters or digits is obeyed or refused. It stays an
- * argument only where it cannot be meant as an option: behind `--`, as a word that the command
- * would otherwise lack, within a sentence without quotation marks, or as the name of a file.
- * Unless the output is a terminal, short options end at the first word of the text.
+ * A word that is a dash, a letter and further letters or digits is obeyed or refused. It is
+ * an argument only behind `--`, or as the value of an option.
  *
  * Threads: one. */
 #ifndef SHOAL_CLIENT_CLI_SHORT_OPTIONS_H

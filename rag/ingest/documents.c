@@ -135,7 +135,6 @@ static enum shoal_err put(struct gateway *g, struct document_progress *progress,
     }
     struct documents_request titled = *request;
     titled.converters = rag_parts(g)->converters;
-    titled.titles_by_heading = rag_parts(g)->titles_by_heading;
     TRY(documents_prepare(&titled, rag_parts(g)->parsers, b.collection, b.sources, b.ctx, &b.in,
                           r.why));
     TRY(collection_check_key(b.collection, r.why)); /* at once, not after minutes of embedding */

@@ -265,7 +265,7 @@ enum shoal_err documents_cut(const struct documents_cutter *c, struct document_i
     struct arena *arena = c->ctx->arena;
     TRY(copy_or_cut(c, d, why));
     d->title = d->title.len == 0 && d->file_title.data != NULL ? d->file_title : d->title;
-    if (d->title.len == 0 && d->part == 0 && is_from_file(d) && !c->titles_by_heading) {
+    if (d->title.len == 0 && d->part == 0 && is_from_file(d)) {
         d->title = document_file(d->name.len > 0 ? d->name : d->id);
     } else if (d->title.len == 0 && d->part == 0 && d->heading.len > 0) {
         d->title = d->heading;

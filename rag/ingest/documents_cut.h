@@ -19,7 +19,6 @@ struct documents_cutter {
     const char *owner;
     const struct collection *collection;
     const struct query_context *ctx;
-    bool titles_by_heading;                  /* as in struct documents_request */
     struct parser_job *jobs;                 /* by the place of the document */
     const struct collection *const *sources; /* as documents_prepare() has them */
     const struct converters *converters;

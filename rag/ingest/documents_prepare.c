@@ -168,7 +168,6 @@ enum shoal_err documents_prepare(const struct documents_request *request,
     }
     cutter.sources = sources;
     cutter.converters = request->converters;
-    cutter.titles_by_heading = request->titles_by_heading;
     for (size_t place = 0; place < request->len; place++) {
         struct errbuf *own = &problems[place];
         out->list[out->len] = out->list[place];

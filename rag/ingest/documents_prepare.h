@@ -110,7 +110,6 @@ struct documents_request {
     const struct filter *filter;      /* It selects the documents to delete, instead of `list`. */
     /* The service sets these. */
     const struct caller *caller;
-    bool titles_by_heading;              /* as in struct earlier_ways; documents_put sets it */
     const struct converters *converters; /* likewise; may be NULL */
     struct vector_cache *cache;          /* keeps and lends replaced vectors; NULL: none are kept */
     const struct collection *others[DOCUMENTS_OTHERS_MAX]; /* of `reuse_from`; NULL: none */

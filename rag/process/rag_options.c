@@ -116,11 +116,6 @@ static const struct config_option models[] = {
       .section = "Models",
       .help = "The embedder of new collections of documents that name none. fast: Granite's 97m in "
               "place of its 311m; best: a large one for English; best-multilingual: always 311m." },
-    { .key = "heading-titles",
-      .kind = CONFIG_BOOL,
-      .fallback = "false",
-      .section = "Models",
-      .help = "A file without a title gets its first heading or no title, instead of its name." },
     { .key = "worker-wait",
       .kind = CONFIG_DURATION_MS,
       .fallback = "0ms",

@@ -77,7 +77,6 @@ enum shoal_err rag_process_open(struct process *p, struct errbuf *why)
         return process_open_generator(p, why);
     }
     TRY(rag_engine_open(&r->engine, p->peers, p->clock, p->metrics));
-    r->engine.parts.titles_by_heading = config_bool(p->options->config, "heading-titles");
     return set_up_router(p->options, r, why);
 }
 

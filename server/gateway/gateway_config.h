@@ -24,7 +24,6 @@ struct gateway_config {
     struct metrics *metrics;
     const struct clock *clock;
     const struct rand_source *rand;
-    bool inherits_tenants; /* A new tenant gets what a deleted one of its name has left. */
     gateway_wake_fn *wake; /* see gateway_set_waker */
     void *wake_arg;
     const atomic_bool *stopping; /* once true, shards that do not answer are not asked again */

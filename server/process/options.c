@@ -204,7 +204,6 @@ static void read_disk(const struct config *c, struct options *o)
     o->disk_free_bytes_min = config_u64(c, "disk-free");
     o->log_bytes_keep = config_u64(c, "log-keep");
     o->erase_within_ms = config_u64(c, "erase-within");
-    o->inherit_tenants = config_bool(c, "inherit-tenants");
 }
 
 /* Requests also wait for the disk, so a small machine gets more slots than it has cores. */

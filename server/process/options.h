@@ -32,7 +32,6 @@ struct options {
     uint64_t disk_free_bytes_min;
     uint64_t log_bytes_keep;
     uint64_t erase_within_ms;
-    bool inherit_tenants;
     uint64_t copy_bytes_per_s;
     uint64_t replace_after_ms;
     uint64_t scrub_bytes_per_s; /* 0: off */

@@ -113,7 +113,6 @@ static enum shoal_err open_engine(struct process *p, struct errbuf *why)
         .name = o->name,
         .url = url_of(p),
         .catalog_url = o->join,
-        .inherits_tenants = o->inherit_tenants,
         .transport = p->transport,
         .breaker = p->breaker,
         .peers = p->peers,

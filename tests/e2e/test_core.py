@@ -139,7 +139,7 @@ def test_the_core_knows_every_option(tmp_path):
         return set(re.findall(r"^  (--[a-z-]+)", text, re.MULTILINE))
 
     assert known(CORE) == known(BIN) and "--pin" in known(CORE)
-    args = ["--models", "off", "--model-threads", 2, "--heading-titles"]
+    args = ["--models", "off", "--model-threads", 2]
     with core(tmp_path / "data", args=args) as alone:
         assert alone.ok("GET", "/v1/status")["ready"]
 

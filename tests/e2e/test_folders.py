@@ -117,12 +117,13 @@ def test_a_part_of_a_folder_is_a_filter_that_binds_everybody(shared):
     assert len(shared.servers()) == 1
 
 
-def test_a_subfolder_may_have_its_own_ids_and_any_folder_is_also_named_documents(shared):
+def test_a_subfolder_has_its_parents_ids_and_any_folder_is_also_named_documents(shared):
     shared.fill("top/a.txt", "top/sub/b.txt")
     assert len(shared.ids("./top")) == 2
     found = post({**shared.open("./top/sub"), "collection": "documents"}, "documents/list", {})
     assert "top/sub/b.txt" in found and "a.txt" not in found
-    assert shared.ids("./top/sub", env={"SHOALC_OWN_INDEX": "true"}) == ["sub/b.txt"]
+    assert shared.ids("./top/sub") == ["top/sub/b.txt"]
+    assert 'unknown option "own-index"' in shared.run("--own-index", "folders", code=2)[1]
     assert embedded(shared.provider)[text_of(shared.written - 1)] == 1
 
 

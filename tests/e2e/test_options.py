@@ -34,15 +34,9 @@ def owner(tmp_path_factory):
     ("grep -ie GARAGE -- ./notes", "grep ./notes --ignore-case GARAGE"),
     ("grep ./notes -5", "grep ./notes -- -5"),
     ("grep ./notes -", "grep ./notes -- -"),
-    ("grep ./notes -Wall", "grep ./notes -- -Wall"),
-    ("grep ./notes -i", "grep ./notes -- -i"),
-    ("grep ./notes/flags.txt ./notes/rent.md -Wall", "grep ./notes -- -Wall"),
+    ("grep ./notes GARAGE -il", "grep ./notes --ignore-case --files GARAGE"),
     ("grep ./notes '-l does'", "grep ./notes -- '-l does'"),
-    ("grep ./notes cc -Wall --exclude -x -- -i", "grep ./notes -- 'cc -Wall -i'"),
-    ("grep ./notes cc -Wall", "grep ./notes 'cc -Wall'"),
-    ("grep ./notes ls -l", "grep ./notes 'ls -l'"),
-    ("search ./notes ls -r garage", "search ./notes 'ls -r garage'"),
-    ("search ./notes what ls -l does", "search ./notes 'what ls -l does'"),
+    ("grep ./notes cc --exclude -x -- -Wall -i", "grep ./notes -- 'cc -Wall -i'"),
 ])
 def test_short_options_are_obeyed_and_text_stays_text(owner, short, long):
     assert owner.run("--wait", *shlex.split(short))[0] == owner.run(*shlex.split(long))[0] != ""
@@ -50,12 +44,12 @@ def test_short_options_are_obeyed_and_text_stays_text(owner, short, long):
 
 def test_unknown_short_options_are_refused(owner):
     for words in ("grep ./notes -w garage", "grep ./notes -iv garage", "grep -v ./notes",
-                  "ask ./notes -i why", "-x status", "status -x", "ingest -r notes ./notes"):
+                  "ask ./notes -i why", "-x status", "status -x", "ingest -r notes ./notes",
+                  "grep ./notes -Wall", "search ./notes what ls -l does", "collection create -odd"):
         out, err = owner.run(*words.split(), code=2)
         assert not out and "has no option -" in err and "write -- before" in err, words
     assert "one -e" in owner.run("grep", "./notes", "-e", "a", "-e", "b", code=2)[1]
-    assert "-Wall is taken as text" in owner.run("grep", "./notes", "-Wall")[1]
-    assert owner.run("--dim", "2", "collection", "create", "-odd")[0] == "created -odd\n"
+    assert owner.run("--dim", "2", "collection", "create", "--", "-odd")[0] == "created -odd\n"
 
 
 def test_a_terminal_takes_short_options_after_the_text(owner):

@@ -104,7 +104,6 @@ const struct config_option cli_options[] = {
     { FLAG("sync"), .help = "ingest: removes documents whose files have left the named folders." },
     { FLAG("allow-empty"),
       .help = "ingest: lets --sync treat an empty folder as empty, and not as an unmounted disk." },
-    { FLAG("own-index"), .help = "FOLDER: uses no parent's index, so ids begin with its name." },
     { FLAG("keep-originals"),
       .help = "ingest, source add: the collection also keeps each file of "
               "up to 16 MiB, so that the console can show the pages of a PDF file." },

@@ -237,8 +237,7 @@ static enum shoal_err choose_index(struct folder *f, struct errbuf *why)
     struct folder_indexes all = { .arena = &f->arena,
                                   .server = f->server,
                                   .db = f->shared.admin,
-                                  .named = &f->named,
-                                  .wants_own = config_bool(f->cli->options, "own-index") };
+                                  .named = &f->named };
     if (f->index_fd >= 0 && folder_lock_is_at(f->index_fd, f->index->dir)) {
         return SHOAL_OK;
     }

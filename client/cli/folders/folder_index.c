@@ -433,8 +433,7 @@ static struct folder_index *find_cover(const struct folder_indexes *all)
     struct folder_index *same = find(all, all->named);
     struct folder_index *found = same;
     for (struct folder_index *x = all->first; same == NULL && x != NULL; x = x->next) {
-        const bool is_allowed = (providers == 0 || providers == x->providers) &&
-                                (!all->wants_own || has_same_paths(&x->files, all->named));
+        const bool is_allowed = providers == 0 || providers == x->providers;
         found = x->name[0] != '\0' && is_allowed && covers(&x->files, all->named) ? x : found;
     }
     return found;

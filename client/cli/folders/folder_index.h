@@ -41,7 +41,6 @@ struct folder_indexes {
     const struct folder_server *server;
     struct shoal *db;
     const struct folder_files *named; /* by the command */
-    bool wants_own;                   /* The index of a parent folder will not do. */
     struct folder_index *first;
 };
 

@@ -342,7 +342,6 @@ enum shoal_err tenant_create_after_deletion(struct call *call, const struct cata
     const struct slice name = slice_from_str(tenant->name);
     const struct catalog_tenant *existing = NULL;
     struct tenant_tombstone tombstone = { .revision = 0 };
-    inherits = inherits || gateway_parts(call->gateway)->inherits_tenants;
     TRY(find_latest(call, name, &existing));
     if (existing == NULL) {
         TRY(tenant_tombstone_read(call, name, &tombstone));
