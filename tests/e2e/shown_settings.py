@@ -71,7 +71,7 @@ CASES: list[list[tuple[str, str, str]]] = [
                   '"on_disk_payload":false,"read_fan_out_factor":3,"read_fan_out_delay_ms":50,'
                   '"payload":{"memory":"cached"}}',
         "{" + V + ',"sharding_method":"custom","shard_number":3}',
-        "{" + V + ',"sharding_method":"auto","init_from":{}}',
+        "{" + V + ',"sharding_method":"auto"}',
         "{" + V + ',"quantization_config":"Disabled"}',
         "{" + V + ',"quantization_config":{}}',
         "{" + V + ',"quantization_config":{"scalar":null}}',

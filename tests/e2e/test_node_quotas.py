@@ -48,7 +48,9 @@ def test_a_node_over_a_quota_takes_only_deletes(tmp_path: pathlib.Path) -> None:
         assert server.call("PUT", "/quotas", {**wrong, "enabled": True})[0] == 422
         assert upsert(server)[0] == 507
         status, answer = server.call("PUT", "/quotas", wrong)
-        assert status == 200 and "max_disk_usage_percent" in answer["warning"]
+        assert status == 422 and "max_disk_usage_percent" in answer["status"]["error"]
+        assert upsert(server)[0] == 507
+        server.ok("PUT", "/quotas", {"enabled": False})
         assert server.ok("GET", "/quotas")["config"] == {"enabled": False}
         assert upsert(server)[0] == 200
         assert server.call("PUT", "/quotas", {"limt": 1})[1]["ignored"] == "limt"

@@ -135,10 +135,10 @@ def test_init_from_copies_points_and_indexes_by_the_names_of_vectors(server):
     assert "local_only" in str(server.call("PUT", "/collections/no", copy)[1])
 
 
-def test_an_empty_init_from_is_taken_as_released_versions_do_but_with_a_warning(server):
-    status, answer = server.call("PUT", C, {"init_from": {}, "id_tracker": {"memory": "cold"}})
-    assert status == 200 and "nothing is copied" in answer["warning"]
-    assert "id_tracker" in answer["warning"]
+def test_an_empty_init_from_is_refused(server):
+    for path in C, f"/v1{C}":
+        status, answer = server.call("PUT", path, {"init_from": {}})
+        assert status == 400 and "init_from" in answer["status"]["error"]
 
 
 def test_init_from_needs_the_right_to_read_the_source(server):
@@ -201,7 +201,8 @@ def test_a_sparse_query_keeps_its_largest_weights(server):
     assert scores(summed, max_sparse_dims=2) == ({0: 0, 1: 2, 2: -3, 3: 0}, None)
     assert scores(max_sparse_dims=4) == (whole, None)
     assert scores(max_sparse_dims=1, exact=True) == (whole, "max_sparse_dims")
-    assert scores(max_sparse_dims=0) == (whole, "max_sparse_dims")
+    wrong = {"query": vector, "using": "s", "params": {"max_sparse_dims": 0}}
+    assert "max_sparse_dims" in str(server.call("POST", f"{C}/points/query", wrong)[1]["status"])
     dense = {n: n for n in range(4)}
     assert scores([2, 2, 2, 1], "", max_sparse_dims=1) == (dense, "max_sparse_dims")
 

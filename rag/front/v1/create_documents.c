@@ -92,12 +92,8 @@ enum shoal_err rest_create_documents(struct rest_call *call)
     if (json_given(body, "embedder", &v) && !json_string(v, &name)) {
         return err_set(why, SHOAL_EINVAL, "embedder: must be the name of a model");
     }
-    if (json_given(body, "init_from", &v) && json_len(v) > 0) {
+    if (json_given(body, "init_from", &v)) {
         return rest_create_collection(call); /* The embedder is the source's, and need not run. */
-    }
-    if (json_given(body, "init_from", &v) &&
-        call_warn(&call->base, COLLECTION_COPY_NO_SOURCE) != SHOAL_OK) {
-        return SHOAL_ENOMEM;
     }
     TRY(find_embedder(&call->base, body, name, &model, &fingerprint));
     if (json_get(body, "vectors", &v)) {

@@ -53,9 +53,6 @@ enum shoal_err rest_create_collection(struct rest_call *call)
     struct slice source;
     const bool has_from = json_given(body, "init_from", &from);
     const enum shoal_err rc = rest_settings_warn(&settings, 0, call->base.arena, &warning);
-    if (has_from && json_len(from) == 0) {
-        warning_set(&warning, COLLECTION_COPY_NO_SOURCE);
-    }
     if (rc == SHOAL_ENOMEM || /* The creation refuses settings that do not resolve. */
         (warning.text[0] != '\0' && call_warn(&call->base, "%s", warning.text) != SHOAL_OK)) {
         return SHOAL_ENOMEM;

@@ -74,19 +74,6 @@ static enum shoal_err take_idf(struct json_reader *r, struct json_value v, void 
     return JSON_READ(r, v, idf_keys, out);
 }
 
-/* Earlier versions ignored the key, so a value that is no count is still only reported. */
-static enum shoal_err take_sparse_dims(struct json_reader *r, struct json_value v, void *out)
-{
-    struct query_params *s = out;
-    uint64_t n = 0;
-    if (json_u64(v, &n) && n > 0) {
-        s->sparse_dims_max = n < UINT32_MAX ? (uint32_t)n : UINT32_MAX;
-    } else {
-        rest_ignore_sparse_dims(r, s);
-    }
-    return SHOAL_OK;
-}
-
 void rest_ignore_sparse_dims(struct json_reader *r, struct query_params *params)
 {
     params->sparse_dims_max = 0;
@@ -110,7 +97,7 @@ static const struct json_key params_keys[] = {
     { REST_MEMBERS("quantization", quantization_type) },
     { JSON_BY("acorn", rest_take_ignored), .type = &json_object_type,
       .description = "It has no effect." },
-    { JSON_BY("max_sparse_dims", take_sparse_dims), .type = &qdrant_limit_type,
+    { REST_TO_LIMIT("max_sparse_dims", struct query_params, sparse_dims_max),
       .description =
           "A sparse query keeps only this many of its largest weights, unless it is `exact`." },
     { JSON_BY("idf", take_idf), .type = JSON_ANY_OF(JSON_ENUM("global"), &idf_type),

@@ -151,23 +151,14 @@ static void write_limits(struct json_writer *w, const void *body)
     }
 }
 
-/* Released versions took any body that left quotas off, so a wrong one only gets a warning then. */
 static enum shoal_err read_config(struct rest_call *call, struct json_value body, struct slice *out,
                                   struct warning *warning)
 {
     struct quota_config config = { .is_enabled = false };
-    struct errbuf why = { 0 };
-    struct json_reader r = { .why = &why, .manner = JSON_OF_SETTINGS, .ignored = &call->ignored };
-    const enum shoal_err rc = JSON_READ(&r, body, keys, &config);
-    *out = NO_QUOTAS;
-    if (rc != SHOAL_OK && json_is_true(body, "enabled")) {
-        call->base.why = why;
-        return rc;
-    }
-    if (rc != SHOAL_OK) {
-        warning_set(warning, "quotas are off, and no limit is kept: %s", why.text);
-        return SHOAL_OK;
-    }
+    struct json_reader r = { .why = &call->base.why,
+                             .manner = JSON_OF_SETTINGS,
+                             .ignored = &call->ignored };
+    TRY(JSON_READ(&r, body, keys, &config));
     struct json_value v;
     if (config.memory_percent + config.disk_percent > 0 && !json_given(body, "enabled", &v)) {
         warning_set(warning, "quotas are off: the limits hold only with \"enabled\": true");

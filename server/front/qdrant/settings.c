@@ -311,12 +311,12 @@ static const struct json_type source_type = {
     JSON_KEYS(source_keys),
 };
 
-/* The source is no setting, so it is only checked here. Released versions took an empty object,
- * so that only gets a warning. */
+/* The source is no setting, so it is only checked here. */
 static enum shoal_err take_source(struct json_reader *r, struct json_value v, void *out)
 {
+    const struct settings_reading *reading = r->context;
     struct slice name;
-    if (json_kind(v) == JSON_OBJECT && json_len(v) == 0) {
+    if (reading->is_stored) {
         return SHOAL_OK;
     }
     return json_get_string(v, "collection", &name) ? JSON_READ_CLOSED(r, v, source_keys, out)

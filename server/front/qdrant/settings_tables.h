@@ -31,8 +31,8 @@ json_take_fn rest_take_storage_memory;
     JSON_KEEP(unsigned, "memory", s, memory, rest_take_storage_memory, json_put_kept_word), \
         .of = &settings_memory, .type = &qdrant_memory_type
 
-/* Keeps any value as its JSON, and warns that it has no effect. Earlier versions took any value for
- * the settings that they did not know, and such requests must go on working. */
+/* Keeps any value as its JSON, and warns that it has no effect. It is for Qdrant's settings
+ * that Shoal has no use for, whose values a newer client may add to. */
 json_take_fn rest_take_unused;
 
 /* quantization_config; for all vectors, and in a change, it may be "Disabled". */

@@ -10,7 +10,6 @@
 #include "server/service/call.h"
 
 /* This warning is for an `init_from` without a member, which released versions have accepted. */
-#define COLLECTION_COPY_NO_SOURCE "init_from: names no collection, so nothing is copied"
 
 /* Creates the call's collection and returns when it is filled; after a failure it is deleted again.
  * The settings are completed as collection_copy.c describes. SHOAL_EINVAL: they do not
