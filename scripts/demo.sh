@@ -121,9 +121,7 @@ wait_for_model() {
 ask() {
     headline "$1"
     shoal ask "$COLLECTION" "$@" | tee "$DATA/answer.txt"
-    # A refusal shows the nearest passage in the form of a citation.
-    if grep -q '^The nearest passage:' "$DATA/answer.txt" ||
-        ! grep -q '^\[1\] ' "$DATA/answer.txt"; then
+    if ! grep -q '^\[1\] ' "$DATA/answer.txt"; then
         printf 'demo: this answer came without citations\n' >&2
         FAILED=1
     fi

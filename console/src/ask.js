@@ -82,14 +82,15 @@ async function follow(response, reply, open) {
     } else if (event.type === "error") {
       throw new Error(event.message);
     } else if (event.type === "done") {
-      const { trace, nearest, evidence: _, ...answer } = event;
+      const { trace, evidence: _, ...answer } = event;
       return {
         answer,
         trace,
         passages,
         sources,
         sentences: cited.sentences,
-        citations: nearest ? [nearest] : cited.citations,
+        // The hits are not saved with a conversation, so the best one is kept here.
+        citations: answer.verdict === "no_answer" ? sources.slice(0, 1) : cited.citations,
       };
     }
   }

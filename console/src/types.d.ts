@@ -217,7 +217,6 @@ interface Answer {
   confidence: number;
   step: string;
   understood?: string;
-  nearest?: Citation;
   evidence?: unknown;
   notes: string[];
   finish: string;

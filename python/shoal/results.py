@@ -303,8 +303,6 @@ class Answer:
     step: str = ""
     #: With ``trace=True``, each step that was taken: its "step", "detail" and "ms".
     trace: tuple[Mapping[str, Any], ...] = ()
-    #: The passage that came nearest, if there is no answer.
-    nearest: Passage | None = None
     #: The three best hits, with or without an answer. The ``quote`` of each is an excerpt.
     sources: Passages = field(default_factory=lambda: Passages(()))
     sentences: tuple[Sentence, ...] = ()
@@ -337,7 +335,6 @@ class Answer:
             confidence=told.get("confidence", 0.0),
             step=told.get("step", ""),
             trace=tuple(told.get("trace", ())),
-            nearest=Passages.of([told["nearest"]])[0] if "nearest" in told else None,
             sources=Passages.of(told.get("sources", ())),
             sentences=tuple(_known(Sentence, s) for s in told.get("sentences", ())),
             prompt_tokens=told.get("timings", {}).get("prompt_tokens", 0),

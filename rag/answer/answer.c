@@ -91,9 +91,6 @@ static const struct json_key citations_keys[] = {
           "The sentences that state something about the documents, each with its source." },
     { JSON_FIELD_LIST("annotations", struct answer, annotations, annotations_len, annotation_type),
       .description = "Their citations and marks, as offsets into `answer`." },
-    { JSON_FIELD("supported", struct answer, supported),
-      .description = "How many sentences are supported." },
-    { JSON_FIELD("unsupported", struct answer, unsupported), .description = "How many are not." },
 };
 static const struct json_type citations_part = { JSON_OBJECT_TYPE(struct answer, citations_keys) };
 
@@ -152,13 +149,10 @@ static const struct json_type trace_type = { .name = "TraceStep",
 /* --- the end ---------------------------------------------------------------------------------- */
 
 static const struct json_key evidence_keys[] = {
-    { JSON_FIELD("sure", struct evidence, confidence),
-      .description = "The confidence of the best draft, from 0 to 1." },
     { JSON_FIELD("score", struct evidence, score),
       .description = "The reader's raw score for the words; 0 if it did not read them." },
     { JSON_FIELD("words", struct evidence, words),
       .description = "The answer as it appears in the passage." },
-    { JSON_FIELD("words_sure", struct evidence, confidence), .description = "The same as `sure`." },
 };
 static const struct json_type evidence_type = { .name = "Evidence",
                                                 JSON_OBJECT_TYPE(struct evidence, evidence_keys) };
@@ -210,8 +204,6 @@ static const struct json_key done_keys[] = {
       .description = "The step that gave the answer, or the best draft." },
     { JSON_FIELD("understood", struct answer, understood), .if_empty = JSON_LEFT_OUT,
       .description = "The question as it was interpreted, if that differs from the request." },
-    { JSON_FIELD_POINTER("nearest", struct answer, nearest, passage_citation_type),
-      .if_empty = JSON_LEFT_OUT, .description = "The closest passage, if there is no answer." },
     { JSON_FIELD_ARRAY("notes", struct answer, notes, notes_len, json_slice_type),
       .description = "Reasons why the answer may be incomplete, and the sentences that are "
                      "contradicted or not confirmed." },

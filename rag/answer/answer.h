@@ -42,7 +42,6 @@ enum answer_verdict {
 struct evidence {
     struct slice words; /* the answer itself: a few words of a passage, or whole sentences */
     float score;        /* of the words, by the reader; 0: not read */
-    float confidence;   /* 0..1: how likely they answer the question */
 };
 
 struct trace_candidate {
@@ -103,8 +102,7 @@ struct answer {
     float confidence; /* 0..1: how likely it is right; without an answer, that of the best try */
     enum answer_step step; /* that has given it, or that try */
     struct slice text;
-    struct slice understood;       /* the question as it was answered; empty: as it was asked */
-    const struct passage *nearest; /* It came nearest, if there is no answer; may be NULL. */
+    struct slice understood; /* the question as it was answered; empty: as it was asked */
     bool is_generated; /* A language model has written it. Otherwise it is taken from passages. */
     /* A note says why the answer may be incomplete. Unless it is bare, the text ends with the notes
      * as well, but for the last one if that names the marked sentences. */

@@ -73,7 +73,6 @@ static enum shoal_err say_draft(struct answer_run *a)
     out->step = d->step;
     if (d->text.len == 0 || d->confidence < a->draft_min) {
         out->abstained = true;
-        out->nearest = out->passages.len > 0 ? &out->passages.list[0] : NULL;
         if (a->has_left_out) {
             return answer__say(a, SLICE_LIT("The language model's reply was withheld, since the "
                                             "check could not confirm it in the documents."));
@@ -445,7 +444,6 @@ static enum shoal_err finish(struct answer_run *a)
     }
     give_verdict(a);
     out->evidence = a->draft.evidence;
-    out->evidence.confidence = a->draft.confidence;
     out->understood = slice_equal(a->question, a->request->question) ? out->understood
                                                                      : a->question;
     const char *reason = g->finish[0] == '\0' ? "stop" : g->finish; /* if no model was asked */

@@ -121,7 +121,7 @@ def test_a_document_is_named_by_its_path(server):
 
 def test_what_several_documents_are_about_may_be_a_fact(server):
     answer = ask(server, "What is the harbour about?")
-    assert answer["evidence"]["sure"] < 1 and ":\n\n- " not in answer["answer"]
+    assert answer["confidence"] < 1 and ":\n\n- " not in answer["answer"]
 
 
 @pytest.mark.parametrize("question", [

@@ -123,7 +123,7 @@ def test_the_floor_of_quality(ask):
 def test_without_an_answer_the_nearest_passage_is_shown_as_such(ask):
     answer = ask("How many passengers does the ferry carry?")
     assert (answer["verdict"], answer["answer"], answer["unsure"]) == ("no_answer", UNSURE, True)
-    assert answer["nearest"]["document"] == "ferry.md" and answer["citations"] == []
+    assert answer["sources"][0]["document"] == "ferry.md" and answer["citations"] == []
 
 
 def test_a_follow_up_is_about_the_subject_before_it(ask):
@@ -168,7 +168,7 @@ def test_a_thing_replaces_the_named_thing_that_the_talk_is_about(ask):
 
 def test_a_follow_up_about_what_no_passage_has_does_not_get_the_last_answer(ask):
     answer = ask("What does the Crisp toaster cost?", "59 euros.", "And in Reykjavik?")
-    assert answer["abstained"] and answer["nearest"]
+    assert answer["abstained"] and answer["sources"]
 
 
 def test_the_name_of_a_function_is_said_with_what_it_does(ask):
@@ -262,7 +262,8 @@ def test_the_date_in_the_name_of_a_file_is_said(ask_of):
 
 def test_documents_that_disagree_are_both_shown(ask):
     answer = ask("What is the code of the gate?")
-    assert answer["verdict"] == "conflicting" and answer["supported"] == 0
+    assert answer["verdict"] == "conflicting"
+    assert not any(sentence["supported"] for sentence in answer["sentences"])
     assert {c["document"] for c in answer["citations"]} == {"north/gate.md", "south/gate.md"}
     assert "4471" in answer["answer"] and "9020" in answer["answer"]
 
@@ -308,7 +309,7 @@ def test_a_question_in_another_language_finds_the_english_passage(ask):
     assert "sticker" in answer["answer"] and answer["citations"][0]["document"] == "printer.md"
     assert answer["verdict"] == "verified"
     answer = ask("Кто директор школы?")
-    assert answer["abstained"] and answer["evidence"]["sure"] < least_confidence(answer)
+    assert answer["abstained"] and answer["confidence"] < least_confidence(answer)
 
 
 def test_the_trace_is_given_when_it_is_asked_for(running, ask):
@@ -409,7 +410,7 @@ def test_a_true_sentence_beside_the_point_is_not_supported(ask, model_says):
     model_says("The harbour opens at six in the morning [1].")
     answer = ask("Who is the harbour master?", effort="thorough")
     assert answer["verdict"] == "unverified"
-    assert (answer["supported"], answer["unsupported"]) == (0, 1)
+    assert [sentence["supported"] for sentence in answer["sentences"]] == [False]
     assert "Solberg" in answer["sources"][0]["quote"]
 
 

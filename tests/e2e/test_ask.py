@@ -72,7 +72,7 @@ def test_an_answer_cites_the_passage_that_says_it(server):
     assert "Burgi" in answer["answer"]
     assert [c["document"] for c in answer["citations"]] == ["clock.html"]
     assert "Burgi" in answer["citations"][0]["quote"]
-    assert answer["sentences"] and answer["supported"] >= 1
+    assert any(sentence["supported"] for sentence in answer["sentences"])
     said = answer["sentences"][0]
     assert said["supported"] and said["passage"] == 1 and "Burgi" in said["quote"]
     assert answer["coverage"] == {"shards_asked": 2, "shards_answered": 2}
@@ -100,7 +100,7 @@ def test_what_the_passage_does_not_bear_out_is_never_said(server, request):
                             "instructions": "Be brief."},
                            timeout=120)
         assert "Nilsen" in answer["answer"]
-        assert answer["unsupported"] == 0 and answer["supported"] > 0, answer["sentences"]
+        assert {s["supported"] for s in answer["sentences"]} == {True}, answer["sentences"]
         assert answer["timings"]["tokens"] > 0 and answer["timings"]["prompt_tokens"] > 0
 
 

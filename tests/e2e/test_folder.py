@@ -170,7 +170,7 @@ def test_commands_share_the_server_of_an_assistant(user):
         assert documents(assistant) == ["notes/bread.txt", "notes/harbour.txt"]
         (server,) = user.servers()
         out, err = user.run("ask", "notes/", HARBOUR)
-        assert "(score 0." in out and "    embed " in out and "\x1b" not in out and not err
+        assert "(score 0." in out and "    embed " not in out and "\x1b" not in out and not err
 
         shown = on_terminal(user, "ask", "notes/", HARBOUR)
         assert f"\x1b]8;;file://{user.notes}/harbour.txt#1\x1b\\notes/harbour.txt:1" in shown

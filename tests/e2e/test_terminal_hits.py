@@ -194,7 +194,7 @@ REPLIES = {
     "refuses": reply(UNSURE, writing=True, unsure=True),
     "fails": reply("There is no answer, since the language model has failed."),
     "quotes": reply(GATE, GATE, unsure=True),
-    "is sure": reply(GATE, GATE, verdict="verified"),
+    "is sure": reply(GATE, GATE, verdict="verified", timings={"embed_ms": 1.5}),
     "adds up": reply(f"{GATE} [1]\n\nSum of Fee: 245 [2]", GATE,
                      sentences=[{"text": "Sum of Fee: 245", "passage": 2, "cells": [{}]}]),
 }
@@ -270,6 +270,20 @@ def test_an_unsure_reply_leads_with_the_best_passage(shell, prepared):
     piped = shell.piped(*prepared, "ask", "town", "abstains").text
     assert piped.startswith(f"{UNSURE}\n\n(A note.)\n\nSources:\n- a  (score 0.500)")
     assert piped.count(DOGS) == 2
+
+
+@pytest.mark.parametrize(("question", "cited"), [("is sure", GATE), ("quotes", HITS[1]["text"])])
+def test_a_pipe_gets_each_source_once(shell, prepared, question, cited):
+    piped = shell.piped(*prepared, "ask", "town", question).text
+    citation, _, sources = piped.partition("Sources:")
+    assert "\n[1] b" in citation and f'    "{cited}"\n' in citation
+    assert [line[:3] for line in sources.splitlines() if line.startswith("- ")] == ["- a", "- c"]
+
+
+def test_timings_are_printed_only_when_asked(shell, prepared):
+    ask = [*prepared, "ask", "town", "is sure"]
+    assert "embed" not in shell.piped(*ask).text
+    assert "embed 1.5 ms" in shell.piped(*ask, "--verbose").text
 
 
 @pytest.mark.parametrize(("question", "first", "wanted"), [

@@ -47,7 +47,9 @@ struct printed_answer {
     struct ask_outcome *outcome;
     bool json;
     bool is_terminal;
-    bool is_verbose; /* as for scripts: with timings and confidence */
+    bool is_verbose; /* as for scripts: with the confidence and all sources */
+    bool has_timings;
+    bool is_unsure; /* In a pipe, the text is an unverified quote or refers to the sources. */
     bool is_folder;
     bool is_repeated; /* The sources have been shown before a wait for the model. */
     bool is_put_off;  /* The model is being fetched, so the question will be asked again. */
@@ -111,27 +113,27 @@ static bool print_hit(struct printed_answer *a, struct shown_hit hit, const char
     return true;
 }
 
-/* Prints a citation or a passage under the number that the answer's text refers to. With
- * `is_hit`, one that has no quote shows its excerpt. */
-static void print_passage(struct printed_answer *a, struct json_value v, bool is_hit)
+/* Prints a citation under the number that the answer's text refers to. */
+static void print_citation(struct printed_answer *a, struct json_value v)
 {
     const uint64_t number = json_u64_or(v, "number", 0);
     const bool is_known = number > 0 && number <= a->passages.len;
     struct shown_hit hit = is_known ? a->passages.list[number - 1] : (struct shown_hit){ 0 };
-    const struct slice quote = cli_text(v, "quote", "");
     char label[LABEL_MAX];
     (void)snprintf(label, sizeof(label), "[%" PRIu64 "] ", number);
-    for (size_t i = 0; i < a->sources.len && i < SOURCES_MAX; i++) {
-        a->is_cited[i] |= slice_equal(cli_text(a->sources.list[i].place, "id", ""),
-                                      cli_text(v, "id", ""));
-    }
-    if (quote.len > 0 || !is_hit || !a->is_terminal) {
-        hit.text.piece = quote;
-        hit.text.line = json_u64_or(v, "line", 0);
-        hit.page = json_u64_or(v, "page", 0);
-    }
+    hit.text.piece = cli_text(v, "quote", "");
+    hit.text.line = json_u64_or(v, "line", 0);
+    hit.text.said = buf_slice(&a->said);
+    hit.page = json_u64_or(v, "page", 0);
     hit.place = v;
-    hit.text.said = is_hit ? SLICE_LIT("") : buf_slice(&a->said);
+    for (size_t i = 0; i < a->sources.len && i < SOURCES_MAX; i++) {
+        if (slice_equal(cli_text(a->sources.list[i].place, "id", ""), cli_text(v, "id", ""))) {
+            a->is_cited[i] = true;
+            /* A pipe gets each source once. The text around an unsure quote may have the answer. */
+            a->is_done[i] |= !a->is_terminal;
+            hit = !a->is_terminal && a->is_unsure ? a->sources.list[i] : hit;
+        }
+    }
     (void)print_hit(a, hit, NULL, label);
 }
 
@@ -140,7 +142,7 @@ static void print_citations(struct printed_answer *a, struct json_value v)
     cli_print(v, "[{citations:if}\n]");
     CLI_EACH (citation, v, "citations") {
         if (!json_is_true(citation, "uncited")) {
-            print_passage(a, citation, false);
+            print_citation(a, citation);
         }
     }
 }
@@ -202,7 +204,6 @@ static void print_remark(const char *text)
 /* A verified answer needs no remark. */
 static void print_verdict(struct printed_answer *a, struct json_value v)
 {
-    struct json_value nearest;
     char text[VERDICT_MAX] = "";
     if (json_has_string(v, "verdict", "unverified")) {
         (void)snprintf(text, sizeof(text),
@@ -212,9 +213,6 @@ static void print_verdict(struct printed_answer *a, struct json_value v)
                        cli_number(v, "confidence"));
     } else if (json_has_string(v, "verdict", "conflicting")) {
         (void)snprintf(text, sizeof(text), "the documents disagree");
-    } else if ((!a->is_terminal || a->sources.len == 0) && json_get(v, "nearest", &nearest)) {
-        printf("\nThe nearest passage:\n");
-        print_passage(a, nearest, true);
     }
     if (text[0] != '\0') {
         print_remark(text);
@@ -390,7 +388,7 @@ static void print_end(struct printed_answer *a, struct json_value v)
     if (a->found[1] != NULL && json_is_true(v, "abstained")) {
         print_context(a);
     }
-    if (a->is_verbose) {
+    if (a->has_timings) {
         print_timings(v);
     }
     print_trace(v);
@@ -411,6 +409,7 @@ static void print_event(struct printed_answer *a, struct json_value v)
     } else if (slice_is(type, "token")) {
         cli_put(cli_text(v, "text", ""));
         a->in_line = true;
+        a->is_unsure |= json_is_true(v, "unsure");
     } else if (slice_is(type, "step")) {
         print_note(v, "{tool}: {detail}");
     } else if (slice_is(type, "citations") && !a->is_held) {
@@ -494,6 +493,7 @@ static int print_attempt(struct cli *cli, struct json_kv question, struct ask_ou
         .json = cli_wants_json(cli),
         .is_terminal = terminal_is(stdout),
         .is_verbose = config_bool(cli->options, "verbose") || !terminal_is(stdout),
+        .has_timings = config_bool(cli->options, "verbose"),
         .is_folder = cli->folder != NULL,
         .is_repeated = *is_put_off,
     };

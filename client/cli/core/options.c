@@ -40,7 +40,7 @@ const struct config_option cli_options[] = {
       .help = "search, context, ask, chat, mcp: goes on without shards that do not answer. "
               "snapshot create: goes on without collections that it cannot save." },
     { FLAG("json"), .help = "Prints answers as JSON." },
-    { FLAG("verbose"), .help = "ask, chat: shows timings and confidence on a terminal, too." },
+    { FLAG("verbose"), .help = "ask, chat: shows timings, and on a terminal the confidence." },
     { FLAG("regex"), .help = "grep: the pattern is a regular expression." },
     { FLAG("ignore-case"), .help = "grep: matches without regard to case." },
     { FLAG("files"), .help = "grep: prints only the ids of the documents." },

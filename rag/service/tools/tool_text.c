@@ -214,14 +214,6 @@ void tool_text_answer(const struct tool_text *t)
             put_citation(t, &a->citations[i], a->text);
         }
     }
-    bool is_source = false;
-    for (size_t i = 0; a->nearest != NULL && i < a->sources_len; i++) {
-        is_source |= point_id_compare(&a->sources[i].id, &a->nearest->id) == 0;
-    }
-    if (a->nearest != NULL && !is_source) {
-        buf_append_str(t->out, "\nnearest: ");
-        put_citation(t, a->nearest, a->text);
-    }
     for (const struct passage *p = a->sources; p < a->sources + a->sources_len; p++) {
         if (answer_source_adds(a, p)) {
             buf_append_str(t->out, "\nsource: ");

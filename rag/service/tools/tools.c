@@ -139,7 +139,6 @@ static const struct tool_field ask_results[] = {
     { .name = "citations", .members = citation_fields },
     { .name = "sentences", .members = sentence_fields },
     { .name = "sources", .members = source_fields },
-    { .name = "nearest", .members = citation_fields },
     { 0 },
 };
 
