@@ -25,10 +25,13 @@ static int refuse_command(const char *name)
         return cli_lack(known->lacks);
     }
     for (const struct cli_command *const *at = cli_module.commands; *at != NULL; at++) {
-        const size_t distance = typo_distance(slice_from_str(name), (*at)->name);
-        if (distance < best) {
-            best = distance;
-            nearest = (*at)->name;
+        const char *const words[] = { (*at)->name, (*at)->synonym };
+        for (size_t i = 0; i < 2 && words[i] != NULL; i++) {
+            const size_t distance = typo_distance(slice_from_str(name), words[i]);
+            if (distance < best) {
+                best = distance;
+                nearest = (*at)->name;
+            }
         }
     }
     if (nearest == NULL) {

@@ -52,6 +52,11 @@ def test_unknown_short_options_are_refused(owner):
     assert owner.run("--dim", "2", "collection", "create", "--", "-odd")[0] == "created -odd\n"
 
 
+def test_backup_leads_to_snapshot(owner):
+    for words in "backup", "backups list", "help backup":
+        assert 'did you mean "snapshot"?' in owner.run(*words.split(), code=2)[1]
+
+
 def test_a_terminal_takes_short_options_after_the_text(owner):
     shell = Shell(owner.home, **owner.env)
 

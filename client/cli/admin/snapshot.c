@@ -179,6 +179,7 @@ static const struct cli_form forms[] = {
 
 const struct cli_command cli_snapshot_command = {
     .name = "snapshot",
+    .synonym = "backup",
     .forms = { forms },
     .usage = "snapshot create [NAME] | list | sleeping | verify | restore ID [NAME] | "
              "restore-tenants ID | delete ID | adopt",

@@ -46,7 +46,8 @@ struct cli_form {
 /* Each command is described in its own file, beside its code. */
 struct cli_command {
     const char *name;
-    const char *lacks; /* the feature without which this build cannot run it; NULL: it can */
+    const char *synonym; /* Whoever types it is told the name; may be NULL. */
+    const char *lacks;   /* the feature without which this build cannot run it; NULL: it can */
     const struct cli_form *forms[CLI_FORM_LISTS_MAX]; /* Each list ends with a zeroed form. */
     const char *usage;                                /* is printed if no form fits */
     int (*run)(struct cli *cli);                      /* NULL: cli_dispatch */
