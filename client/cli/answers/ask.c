@@ -49,7 +49,7 @@ struct printed_answer {
     bool is_terminal;
     bool is_verbose; /* as for scripts: with the confidence and all sources */
     bool has_timings;
-    bool is_unsure; /* In a pipe, the text is an unverified quote or refers to the sources. */
+    bool is_unsure; /* The text is an unverified quote or refers to the sources. */
     bool is_folder;
     bool is_repeated; /* The sources have been shown before a wait for the model. */
     bool is_put_off;  /* The model is being fetched, so the question will be asked again. */
@@ -60,7 +60,7 @@ struct printed_answer {
     bool is_cited[SOURCES_MAX];
     struct arena arena;
     struct json_doc *found[2]; /* the events that have brought passages */
-    struct json_doc *cited;    /* that of the citations, while the text is held */
+    struct json_doc *cited;    /* that of the citations, while they wait for the verdict */
     struct shown_hits passages, sources;
     struct answer_display screen;
     struct buf said;  /* the answer's text */
@@ -374,6 +374,10 @@ static void print_end(struct printed_answer *a, struct json_value v)
     const struct slice warning = cli_text(v, "warning", "");
     const bool leads_with_passage = a->is_held && a->cited != NULL &&
                                     (json_is_true(v, "abstained") || json_is_true(v, "unsure"));
+    a->is_unsure = json_is_true(v, "unsure");
+    if (!a->is_terminal && a->cited != NULL) {
+        print_cited(a, json_root(a->cited));
+    }
     if (leads_with_passage) {
         print_unsure(a, v);
     } else {
@@ -409,10 +413,9 @@ static void print_event(struct printed_answer *a, struct json_value v)
     } else if (slice_is(type, "token")) {
         cli_put(cli_text(v, "text", ""));
         a->in_line = true;
-        a->is_unsure |= json_is_true(v, "unsure");
     } else if (slice_is(type, "step")) {
         print_note(v, "{tool}: {detail}");
-    } else if (slice_is(type, "citations") && !a->is_held) {
+    } else if (slice_is(type, "citations") && !a->is_held && a->is_terminal) {
         print_cited(a, v);
     } else if (slice_is(type, "done")) {
         print_end(a, v);
@@ -475,7 +478,8 @@ static bool on_event(void *arg, const char *json)
         keep_error(a, SHOAL_ENOMEM);
     }
     fflush(stdout);
-    if (a->is_held && a->cited == NULL && json_has_string(v, "type", "citations")) {
+    if ((a->is_held || !a->is_terminal) && a->cited == NULL &&
+        json_has_string(v, "type", "citations")) {
         a->cited = doc;
     } else if (!is_kept) {
         json_free(doc);
@@ -538,9 +542,9 @@ int ask_print(struct cli *cli, struct json_kv question, struct ask_outcome *outc
 
 static int run_ask(struct cli *cli)
 {
-    struct ask_outcome outcome = { .question = cli->words[1] };
-    CLI_TRY(cli_refresh_to_ask(cli, outcome.question, NULL));
-    const int code = ask_print(cli, KV("question", outcome.question), &outcome);
+    struct ask_outcome outcome = { .answer = NULL };
+    CLI_TRY(cli_refresh_to_ask(cli, cli->words[1], NULL));
+    const int code = ask_print(cli, KV("question", cli->words[1]), &outcome);
     mem_free(outcome.answer);
     return code;
 }

@@ -11,7 +11,6 @@ SHOAL_MUST_CHECK enum shoal_err ask_send(const struct cli *cli, const struct jso
                                          struct errbuf *why);
 
 struct ask_outcome {
-    const char *question;           /* the request's last one */
     bool (*is_canceled)(void *arg); /* is asked at each event; may be NULL */
     char *answer;                   /* its whole text, for mem_free; NULL: it did not end */
 };

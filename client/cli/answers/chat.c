@@ -182,7 +182,7 @@ static void put_turns(struct json_writer *w, const void *arg)
 /* Takes the question over. */
 static int take_turn(struct chat_session *s, char *question)
 {
-    struct ask_outcome outcome = { .question = question, .is_canceled = is_interrupted };
+    struct ask_outcome outcome = { .is_canceled = is_interrupted };
     const struct json_kv messages = KV_ARRAY("messages", KV_BY(NULL, put_turns, s),
                                              MESSAGE("user", question));
     int code = cli_refresh_to_ask(s->cli, question, is_interrupted);

@@ -2,20 +2,16 @@
 
     python tests/e2e/earlier/write.py CHECKOUT BUILD
 
-CHECKOUT is a worktree of that commit, BUILD its build folder with the programs and libshoal.so. The
+CHECKOUT is a worktree of that commit, BUILD its build folder with the programs. The
 outcome is earlier/COMMIT.tar.xz:
 
     data/         a data directory with something of everything, of a server that was killed
     answers.json  what that server answered: [method, path, body, result]
-    client/       client.c and the libshoal.so of that commit, for x86-64
-    said.txt      what the client printed beside that server
 """
 
 import json
 import os
 import pathlib
-import re
-import shutil
 import subprocess
 import sys
 import tarfile
@@ -102,24 +98,6 @@ def write_data(server, routes):
     return [[*r, server.ok(*r)] for r in requests(routes)]
 
 
-def hide_paths(library: pathlib.Path, checkout: pathlib.Path) -> None:
-    """Its messages name the checkout, and the place where cargo has unpacked sources."""
-    paths = rb"/[\w./-]*/registry/src/[\w.-]+|" + re.escape(bytes(checkout))
-    library.write_bytes(re.sub(paths, lambda m: b"/" * len(m[0]), library.read_bytes()))
-
-
-def build_client(checkout, build, folder):
-    folder.mkdir()
-    library = next(build.rglob("libshoal.so.0"))
-    shutil.copy(library.resolve(), folder / "libshoal.so.0")
-    subprocess.run(["cc", "-std=c99", "-O2", "-s", f"-I{checkout / 'client'}", HERE / "client.c",
-                    folder / "libshoal.so.0", "-Wl,-rpath,$ORIGIN", "-o", folder / "client"],
-                   check=True)
-    subprocess.run(["strip", "--strip-unneeded", folder / "libshoal.so.0"], check=True)
-    hide_paths(folder / "libshoal.so.0", checkout)
-    shutil.copy(HERE / "client.c", folder)
-
-
 def without_owner(member: tarfile.TarInfo) -> tarfile.TarInfo:
     member.uid, member.gid, member.uname, member.gname = 0, 0, "", ""
     return member
@@ -142,18 +120,13 @@ def main(checkout, build):
                             capture_output=True, text=True).stdout.strip()
     with tempfile.TemporaryDirectory() as made:
         folder = pathlib.Path(made)
-        build_client(checkout, build, folder / "client")
         server = Shoald(folder / "data").start()
         try:
             answers = write_data(server, every_route)
-            url = server.nng.replace("tcp:", "shoal:")
-            said = subprocess.run([folder / "client" / "client", url], check=True,
-                                  capture_output=True, text=True).stdout
         finally:
             server.kill()
         (folder / "answers.json").write_text(json.dumps(answers))
-        (folder / "said.txt").write_text(said)
-        pack(folder, ["data", "answers.json", "client", "said.txt"], HERE / f"{commit}.tar.xz")
+        pack(folder, ["data", "answers.json"], HERE / f"{commit}.tar.xz")
 
 
 if __name__ == "__main__":
