@@ -1,5 +1,5 @@
-/* Render HTML: blocks for people who look at how a file is read, and for servers of earlier
- * releases. Elements say their places in the attributes that parse/html_place.c reads.
+/* Render HTML: blocks for people who look at how a file is read. Elements say their places in
+ * the attributes data-page, data-line, data-ocr and data-boxes.
  *
  * Pure. Threads: any. */
 #ifndef SHOAL_TEXT_RENDER_HTML_H

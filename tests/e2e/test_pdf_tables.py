@@ -251,20 +251,32 @@ def test_an_amount_in_a_footer_is_no_page_number(s, amount):
     assert [row for row in rows if row[2] not in text] == [] and "Page" not in text
 
 
+# A table as text/fragment_codec.h encodes it: its text, and then its blocks without or with boxes.
+ENCODED_TEXT = ("100w4Date: 2025-03-01 | Payee: Quay Fuel | Debit: 100.00\n"
+                "Date: 2025-03-02 | Payee: Mill Bakery | Debit: 21.25\n"
+                "Date: 2025-03-03 | Payee: Quay Fuel | Debit: 7.00")
+WITHOUT_BOXES = (
+    "010100006_40w41034Date2305Payee0005Debit1008B00110^24Date^25Payee^25Debit0820p1103044:1654"
+    "9:65463100082e3q1103044:1654;26545082g3n1103044:16549:6544170")
+WITH_BOXES = (
+    "61a3ey4]Ia311a3ey4]Ia311a3ey4]Ia311a3ey4]Ia311a3ey4]Ia311a3ey4]Ia313010031q110041r1100516_"
+    "40w41034Date2305Payee0005Debit1008B00110^24Date^25Payee^25Debit0860p110a3ey4]Ia33044:16549"
+    ":65463100086e3q110a3ey4]Ia33044:1654;26545086g3n110a3ey4]Ia33044:16549:6544170")
+
+
 def test_a_table_of_an_earlier_reader_is_unconfirmed(s):
     """Its rows have boxes, and it has no key. Tables that a file declares have no boxes."""
-    for boxes in "", " data-boxes='1 100 5000 900 5100'":
-        rows = "".join(f"<tr{boxes}><td>{'<td>'.join(row)}" for row in DEBITS)
-        html = f"<table data-page=1><tr><th>Date<th>Payee<th>Debit{rows}</table>"
-        documents = [{"id": "s", "text": html, "type": "html"}]
+    for boxes in False, True:
+        blocks = ENCODED_TEXT + (WITH_BOXES if boxes else WITHOUT_BOXES)
+        documents = [{"id": "s", "text": blocks, "type": "text/vnd.shoal.blocks"}]
         s.server.ok("PUT", f"/v1/collections/{s.name}/documents", {"documents": documents},
                     timeout=120)
         verdict, answer = s.ask("What is the total debit of Quay Fuel?")
         row, warnings = s.sql("sum(debit)")
         text = s.post("read", document="s")["text"]
-        assert "107.00" in answer and row == [309] and "| Mill Bakery | 21.25 |" in text
+        assert "107.00" in answer and row == [128.25] and "| Mill Bakery | 21.25 |" in text
         assert verdict == ("unverified" if boxes else "verified")
-        assert ["store it again" in told for told in (answer, warnings, text)] == [bool(boxes)] * 3
+        assert ["store it again" in told for told in (answer, warnings, text)] == [boxes] * 3
 
 
 def test_a_total_closes_a_table_and_another_title_casts_doubt(s):

@@ -4,6 +4,7 @@
 #include "base/utf8.h"
 #include "tests/support/heap.h"
 #include "tests/text/document_rows.h"
+#include "text/parse/block_writer.h"
 #include "text/parse/parse.h"
 
 #include <setjmp.h>
@@ -169,10 +170,8 @@ static void test_places(void **state)
     check_places("<title>t</title>\n<h1>\n@0.2</h1><p>\n\n@0.5<p>@0.5<pre>\n@0.6\n@0.7</pre>\n"
                  "<table><tr><td>x\n<td>y\n<tr><td>@0.10<td>y</table>",
                  DOCUMENT_HTML);
-    check_places("<p data-page=2>@2.0</p>\n<p>@2.0<p data-page=3>@3.0\n"
-                 "<p data-page=4 data-line=9>@4.9<pre data-line=20>@4.20\n@4.21</pre>"
-                 "<p data-page=0>@0.0",
-                 DOCUMENT_HTML);
+    /* Pages of the web use these attributes for their own ends. */
+    check_places("<p data-page=2>@0.1</p>\n<p data-line=9>@0.2", DOCUMENT_HTML);
 }
 
 static void check_boxes(const struct document *d, const char *part, const char *expected)
@@ -192,21 +191,39 @@ static void check_boxes(const struct document *d, const char *part, const char *
     assert_string_equal(got, expected);
 }
 
+static void put_boxed(struct block_writer *w, const char *text, uint32_t page,
+                      const struct page_box *boxes, size_t len)
+{
+    struct written_paragraph p = { .text = slice_from_str(text), .place.page = page };
+    for (size_t i = 0; i < len; i++) {
+        block_writer_box(w, boxes[i], &p.place);
+    }
+    block_writer_paragraph(w, &p);
+}
+
 static void test_boxes(void **state)
 {
     (void)state;
-    static const char source[] =
-        "<p data-page=1 data-boxes='1 100 100 900 200'>One.</p>"
-        "<p data-boxes='1 100 250 950 300,2 100 100 900 150'>Two.</p>"
-        "<table data-page=2><tr data-boxes='2 100 5000 900 5100'><td>Three<td>3"
-        "<tr data-boxes='2 100 5100 900 5200'><td>Four<td>4</table>"
-        "<p data-boxes='2 100 100 10001 200'>Five.</p><p data-page=3>Six.</p>"
-        "<p data-boxes='3 1 10 9 20 6,3 1 20 9 30 13,4 1 10 9 20 19'>Seven, eight, nine.</p>";
+    static const struct page_box boxes[] = {
+        { 1, 100, 100, 900, 200, 1 },   { 1, 100, 250, 950, 300, 1 },
+        { 2, 100, 100, 900, 150, 2 },   { 2, 100, 5000, 900, 5100, 1 },
+        { 2, 100, 5100, 900, 5200, 1 }, { 3, 1, 10, 9, 20, 6 },
+        { 3, 1, 20, 9, 30, 13 },        { 4, 1, 10, 9, 20, 19 },
+    };
+    struct block_writer w;
     struct arena arena;
     struct document d;
     arena_init(&arena, ARENA_MAX);
-    assert_int_equal(document_parse(slice_from_str(source), DOCUMENT_HTML, &arena, &d, NULL),
-                     SHOAL_OK);
+    block_writer_init(&w, ARENA_MAX);
+    put_boxed(&w, "One.", 1, boxes, 1);
+    put_boxed(&w, "Two.", 1, boxes + 1, 2);
+    put_boxed(&w, "Three.", 2, boxes + 3, 1);
+    put_boxed(&w, "Four.", 2, boxes + 4, 1);
+    put_boxed(&w, "Five.", 2, NULL, 0);
+    put_boxed(&w, "Six.", 3, NULL, 0);
+    put_boxed(&w, "Seven, eight, nine.", 3, boxes + 5, 3);
+    assert_int_equal(block_writer_finish(&w, &arena, &d, NULL), SHOAL_OK);
+    block_writer_release(&w);
     check_boxes(&d, "One.", "1 100 100 900 200,");
     check_boxes(&d, "One.\n\nTwo.", "1 100 100 950 300,2 100 100 900 150,");
     check_boxes(&d, "Four", "2 100 5100 900 5200,");

@@ -41,8 +41,7 @@ static void test_what_a_click_unfolds_is_read(void **state)
         { "<ul class=nav><li><a data-toggle=tab href='#l'>Linux</a><li><a data-toggle=tab "
           "href='#m'>Mac</a></ul><div id=l>apt</div><div id=m aria-hidden=true>brew</div>",
           "[]Linux\n\napt\n\nMac\n\nbrew" },
-        { "<p data-line=0>Before.</p><main>A page in an archive.</main>",
-          "[]Before.\n\nA page in an archive." },
+        { "<p data-line=0>Before.</p><main>The page.</main>", "[]The page." },
         { "<div hidden=until-found>More.</div>", "[]More." },
         { "<button aria-controls=m>Menu</button><div id=m hidden><a href=/>Home</a></div>x",
           "[]x" },

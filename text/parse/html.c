@@ -43,7 +43,7 @@ struct found {
     unsigned mains;
     unsigned bodies;
     bool is_article;   /* says the page */
-    bool has_places;   /* it is a converter's, not a page of the web */
+    bool is_whole;     /* as for html_put() */
     struct slice host; /* of the page's own address */
     struct html_hosts *hosts;
 };
@@ -99,7 +99,6 @@ static void look_at(const GumboNode *node, struct found *found, struct block_wri
         break;
     default: break;
     }
-    found->has_places = found->has_places || html__has_place(node);
     if (strcasecmp(html__attribute(node, "itemprop"), "articleBody") == 0) {
         found->bodies++;
         found->body = node;
@@ -213,7 +212,7 @@ static enum shoal_err walk(const GumboNode *content, const struct found *found,
                            struct block_writer *o)
 {
     struct html_walk w = {
-        .writer = o, .is_placed = found->has_places, .host = found->host, .hosts = found->hosts
+        .writer = o, .is_placed = found->is_whole, .host = found->host, .hosts = found->hosts
     };
     html__walk_begin(&w);
     put_title(&w, found);
@@ -230,7 +229,7 @@ enum shoal_err html_put(struct slice source, bool is_whole, struct block_writer 
 {
     struct parse_heap heap;
     struct html_hosts hosts = { .len = 0 };
-    struct found found = { .has_places = is_whole, .hosts = &hosts };
+    struct found found = { .is_whole = is_whole, .hosts = &hosts };
     struct html_job job = { .heap = &heap, .source = source };
     parse_heap__init(&heap, source.len);
     enum shoal_err rc = parse_heap__run(&heap, parse, &job);
@@ -241,9 +240,8 @@ enum shoal_err html_put(struct slice source, bool is_whole, struct block_writer 
         goto done;
     }
     look_through(job.output->root, &found, o);
-    /* A converter's HTML may hold a page among other files, as an archive does. */
     const GumboNode *content = job.output->root;
-    if (!found.has_places) {
+    if (!found.is_whole) {
         content = found.bodies == 1 ? found.body : found.mains == 1 ? found.main : content;
         rc = html__clear(job.output->root, found.mains == 1 && !found.is_article, &content, why);
         if (rc != SHOAL_OK) {

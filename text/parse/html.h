@@ -62,7 +62,7 @@ struct html_walk {
     unsigned flat;               /* > 0: blocks are words of one line (heading, cell) */
     unsigned cells;              /* > 0: line ends part the things in a cell */
     unsigned pre;                /* > 0: white space stands */
-    bool is_placed;              /* elements say where they stand, not their position in the HTML */
+    bool is_placed;              /* the HTML's own lines are not those of the file */
     bool is_markdown;            /* each <br> ends a line of the source */
     struct place place;          /* of the text under way */
     enum shoal_err failed;       /* of buffers that are gone */
@@ -135,8 +135,6 @@ struct slice html__host(struct slice address);
 
 void html__table(struct html_walk *w, const GumboNode *table);
 
-/* Does the element say where in a file it stands (data-page, data-line)? */
-bool html__has_place(const GumboNode *element);
 /* The text to come begins with this node. */
 void html__place(struct html_walk *w, const GumboNode *node);
 

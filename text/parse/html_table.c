@@ -133,9 +133,6 @@ static void put_data_row(struct html_walk *w, const GumboNode *node, void *arg)
     html__place(w, node);
     struct input_row row = { .is_head = html__is(node->parent, GUMBO_TAG_THEAD),
                              .place = w->place };
-    if (row.place.boxes_len > 0) {
-        row.box = ((const struct page_box *)(void *)w->writer->boxes.data)[row.place.first_box];
-    }
     rows->texts.len = rows->cells.len = 0;
     for (unsigned i = 0; i < html__children(node); i++) {
         if (is_cell(html__child(node, i))) {

@@ -347,9 +347,6 @@ void html__walk(struct html_walk *w, const GumboNode *node)
         break;
     case GUMBO_NODE_ELEMENT:
         if (!walk_stand_in(w, node) && !html__formula(w, node) && !html__is_left_out(node)) {
-            if (w->is_placed) {
-                html__place(w, node);
-            }
             const unsigned outer = w->style;
             /* An unclosed <s> in a manual is a word to fill in, and strikes nothing. */
             const bool is_closed = node->v.element.original_end_tag.length > 0;
