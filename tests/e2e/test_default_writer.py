@@ -114,8 +114,12 @@ def test_the_settings_of_an_earlier_release_are_read(user, hub):
     assert "on or off" in user.run("config", "set", "writer", "maybe", code=1)[1]
     settings = user.home / ".config/shoal/settings"
     settings.parent.mkdir(parents=True, exist_ok=True)
-    settings.write_text("larger-model = on\nmodel = best\n")
+    earlier = "larger-model = on\nmodel = best  # as it likes\n"
+    settings.write_text(earlier)
     assert "at six" in user.run(*ASK, "--effort", "quick")[0]
+    assert "# model is not set" in user.run("config")[0] and settings.read_text() == earlier
+    settings.write_text(earlier + "modle = small\n")
+    assert "line 3" in user.run("config", code=1)[1]
 
 
 def test_a_ready_file_is_preferred_if_it_has_its_checksum(user, hub):

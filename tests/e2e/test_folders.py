@@ -5,6 +5,7 @@ import json
 import os
 import shutil
 import socket
+import subprocess
 import urllib.error
 import urllib.request
 
@@ -13,7 +14,7 @@ from disk import holders
 from shoald import Shoald, until
 from test_backlog import DOWN, MODEL, embedded
 from test_embedder_change import Embedders, text_of
-from test_folder import User, call
+from test_folder import SHOAL, User, call
 
 
 class Owner(User):
@@ -200,14 +201,38 @@ def test_forget_erases_an_index_whose_folder_is_gone(shared):
     assert "no index" in shared.run("forget", "./diary", code=1)[1]
 
 
-def test_an_earlier_index_is_taken_over_after_a_failure_too(shared):
-    shared.fill("old/in/a.txt", "old/b.txt")
-    place = earlier_place(shared, shared.home / "old")
-    args = ["--provider", shared.env["SHOALD_PROVIDER"]]
-    with Shoald(shared.home / "data", args=args) as server:
-        shared.run("--url", f"http://{server.http}", "ingest", "documents", "old")
+def make_earlier_index(user, name):
+    user.fill(f"{name}/in/a.txt", f"{name}/b.txt")
+    place = earlier_place(user, user.home / name)
+    with Shoald(user.home / "data", args=["--provider", user.env["SHOALD_PROVIDER"]]) as server:
+        user.run("--url", f"http://{server.http}", "ingest", "documents", name)
     place.mkdir()
-    (shared.home / "data").rename(place / "data")
+    (user.home / "data").rename(place / "data")
+    return place
+
+
+def test_an_earlier_index_survives_a_full_disk_and_kills(shared):
+    shared.ids("./notes")  # The server of the folders runs, and has no limit.
+    place = make_earlier_index(shared, "aged")
+    # No file of the command, or of the server that it starts for the index, may grow beyond 4 KiB.
+    limited = 'trap "" XFSZ; ulimit -f 8; exec "$0" documents ./aged'
+    full = subprocess.run(["sh", "-c", limited, SHOAL], env=shared.env, cwd=shared.home,
+                          capture_output=True, text=True, check=False)
+    assert full.returncode == 1 and "not taken over" in full.stderr
+    # It is killed when it starts that server, and again when the snapshot is being made.
+    (place / "ready").unlink()
+    for sign in place / "ready", place / "data/snapshots/documents":
+        with subprocess.Popen([SHOAL, "documents", "./aged"], env=shared.env,
+                              cwd=shared.home) as command:
+            until(lambda sign=sign: sign.exists() or command.poll() is not None)
+            command.kill()
+    assert shared.ids("./aged") == ["aged/b.txt", "aged/in/a.txt"]
+    assert embedded(shared.provider)[text_of(shared.written - 2)] == 1
+    until(lambda: shared.ids("./aged") and not place.exists())
+
+
+def test_an_earlier_index_is_taken_over_after_a_failure_too(shared):
+    place = make_earlier_index(shared, "old")
     (place / "history").write_text("asked")
     (place / "stamps").write_text(f"program\n1\n1 1 1 file://{shared.home}/old/b.txt\n")
     with_patterns = shutil.copytree(place, place.with_name("old-" + "0" * 16))

@@ -8,6 +8,7 @@
 #include "client/cli/core/request.h"
 #include "client/cli/folders/folder_checks.h"
 #include "client/cli/folders/folder_collection.h"
+#include "client/cli/folders/migrate/earlier_index.h"
 #include "extract/extract.h"
 
 #include <errno.h>
@@ -234,15 +235,15 @@ void folder_free(struct folder *f)
 /* A command keeps its index, and so its ids, unless the user has deleted that. */
 static enum shoal_err choose_index(struct folder *f, struct errbuf *why)
 {
-    struct folder_indexes all = { .arena = &f->arena,
-                                  .server = f->server,
-                                  .db = f->shared.admin,
-                                  .named = &f->named };
+    struct folder_indexes all = {
+        .arena = &f->arena, .server = f->server, .db = f->shared.admin, .named = &f->named
+    };
     if (f->index_fd >= 0 && folder_lock_is_at(f->index_fd, f->index->dir)) {
         return SHOAL_OK;
     }
     leave_index(f);
     TRY(folder_indexes_read(&all, why));
+    TRY(earlier_indexes_convert(&all, why));
     TRY(folder_indexes_choose(&all, &f->index, why));
     f->index_fd = open(f->index->dir, O_RDONLY | O_CLOEXEC);
     return f->index_fd >= 0 && flock(f->index_fd, LOCK_SH) == 0

@@ -242,10 +242,10 @@ static struct folder_index *insert(struct folder_indexes *all, const struct fold
     return copy;
 }
 
-static enum shoal_err read_dir(struct folder_indexes *all, bool is_earlier, struct errbuf *why)
+enum shoal_err folder_indexes_read(struct folder_indexes *all, struct errbuf *why)
 {
     char path[DISK_PATH_MAX + 16];
-    (void)snprintf(path, sizeof(path), "%s%s", all->server->dir, is_earlier ? "" : "/indexes");
+    (void)snprintf(path, sizeof(path), "%s/indexes", all->server->dir);
     DIR *dir = opendir(path);
     if (dir == NULL) {
         return errno == ENOENT ? SHOAL_OK : err_errno(why, errno, "%s", path);
@@ -258,8 +258,7 @@ static enum shoal_err read_dir(struct folder_indexes *all, bool is_earlier, stru
             (rc = disk_join(index.dir, sizeof(index.dir), path, e->d_name)) != SHOAL_OK) {
             continue;
         }
-        const enum shoal_err found = is_earlier ? folder_earlier_load(all, &index)
-                                                : load(all, &index, &cause);
+        const enum shoal_err found = load(all, &index, &cause);
         if (found == SHOAL_OK) {
             rc = insert(all, &index) != NULL ? SHOAL_OK : SHOAL_ENOMEM;
         } else if (found != SHOAL_ENOTFOUND) {
@@ -270,23 +269,13 @@ static enum shoal_err read_dir(struct folder_indexes *all, bool is_earlier, stru
     return rc;
 }
 
-enum shoal_err folder_indexes_read(struct folder_indexes *all, struct errbuf *why)
-{
-    const enum shoal_err rc = read_dir(all, false, why);
-    return rc == SHOAL_OK ? read_dir(all, true, why) : rc;
-}
-
 bool folder_index_is_used(const struct folder_index *index)
 {
-    char path[DISK_PATH_MAX + 8];
-    const bool is_earlier = index->name[0] == '\0';
-    (void)snprintf(path, sizeof(path), "%s%s", index->dir, is_earlier ? "/lock" : "");
-    const int fd = open(path, O_RDONLY | O_CLOEXEC);
+    const int fd = open(index->dir, O_RDONLY | O_CLOEXEC);
     if (fd < 0) {
         return false;
     }
-    const bool is_used = is_earlier ? folder_lock_held(fd, LOCK_SERVER) != F_UNLCK
-                                    : flock(fd, LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK;
+    const bool is_used = flock(fd, LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK;
     (void)close(fd);
     return is_used;
 }
@@ -352,13 +341,18 @@ static size_t score_of(const struct folder_files *named, const struct folder_fil
     return score;
 }
 
+bool folder_files_are_alike(const struct folder_files *named, const struct folder_files *indexed)
+{
+    return score_of(named, indexed) >= SAMPLE_LEN;
+}
+
 static void choose_lenders(const struct folder_indexes *all, struct folder_index *index)
 {
     size_t scores[FOLDER_LENDERS_MAX] = { 0 };
     for (const struct folder_index *x = all->first; x != NULL; x = x->next) {
         const size_t score = 1 + score_of(&index->files, &x->files);
         size_t at = FOLDER_LENDERS_MAX - 1;
-        if (x->name[0] == '\0' || score <= scores[at]) {
+        if (score <= scores[at]) {
             continue;
         }
         for (; at > 0 && scores[at - 1] < score; at--) {
@@ -390,27 +384,18 @@ static enum shoal_err add(struct folder_indexes *all, const struct folder_files 
 static struct folder_index *find(const struct folder_indexes *all, const struct folder_files *files)
 {
     struct folder_index *x = all->first;
-    while (x != NULL && (x->name[0] == '\0' || !folder_files_equal(&x->files, files))) {
+    while (x != NULL && !folder_files_equal(&x->files, files)) {
         x = x->next;
     }
     return x;
 }
 
-/* Takes over the indexes of earlier versions that may have the named files. */
-static enum shoal_err take_over(struct folder_indexes *all, struct errbuf *why)
+enum shoal_err folder_indexes_find_or_add(struct folder_indexes *all,
+                                          const struct folder_files *files,
+                                          struct folder_index **out, struct errbuf *why)
 {
-    for (const struct folder_index *x = all->first; x != NULL; x = x->next) {
-        if (x->name[0] != '\0' || x->is_partial || score_of(all->named, &x->files) < SAMPLE_LEN) {
-            continue;
-        }
-        struct folder_index *heir = find(all, &x->files);
-        enum shoal_err rc = heir != NULL ? SHOAL_OK : add(all, &x->files, &heir, why);
-        if (rc != SHOAL_OK || (rc = folder_earlier_move(all, x, heir->name, why)) != SHOAL_OK) {
-            return err_prefix(why, rc, "an earlier index is not taken over (`shoal forget %s`)",
-                              x->files.paths[0]);
-        }
-    }
-    return SHOAL_OK;
+    *out = find(all, files);
+    return *out != NULL ? SHOAL_OK : add(all, files, out, why);
 }
 
 /* A pattern with a hidden name asks for files that the index may lack. */
@@ -434,7 +419,7 @@ static struct folder_index *find_cover(const struct folder_indexes *all)
     struct folder_index *found = same;
     for (struct folder_index *x = all->first; same == NULL && x != NULL; x = x->next) {
         const bool is_allowed = providers == 0 || providers == x->providers;
-        found = x->name[0] != '\0' && is_allowed && covers(&x->files, all->named) ? x : found;
+        found = is_allowed && covers(&x->files, all->named) ? x : found;
     }
     return found;
 }
@@ -458,12 +443,11 @@ static enum shoal_err follow_move(const struct folder_indexes *all, struct folde
 static enum shoal_err choose(struct folder_indexes *all, struct folder_index **out,
                              struct errbuf *why)
 {
-    TRY(take_over(all, why));
     if ((*out = find_cover(all)) != NULL) {
         return SHOAL_OK;
     }
     for (struct folder_index *x = all->first; x != NULL; x = x->next) {
-        if (x->name[0] == '\0' || folder_index_is_used(x)) {
+        if (folder_index_is_used(x)) {
             continue;
         }
         TRY(follow_move(all, x, why));

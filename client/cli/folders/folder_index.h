@@ -27,12 +27,11 @@ struct folder_files {
 struct folder_index {
     struct folder_index *next;
     struct folder_files files;
-    char name[FOLDER_NAME_MAX]; /* empty: an earlier version's, which is not taken over yet */
+    char name[FOLDER_NAME_MAX];
     char dir[DISK_PATH_MAX];
     char identity[64]; /* of its only path, which a move keeps; empty: none */
     char lenders[FOLDER_LENDERS_MAX][FOLDER_NAME_MAX]; /* whose vectors it reuses; may be empty */
     uint64_t providers; /* of the last command that named all its files (folder_settings.h) */
-    bool is_partial;    /* An earlier version has made it with patterns that are not known. */
     bool is_new;
 };
 
@@ -53,13 +52,20 @@ bool folder_reaches(const char *folder, const char *path);
 /* Returns how many bytes of the paths, up to a slash, are no part of the documents' ids. */
 size_t folder_base_len(const struct folder_files *files);
 bool folder_files_equal(const struct folder_files *a, const struct folder_files *b);
+/* Returns whether the indexed paths probably have some texts of the named ones. */
+bool folder_files_are_alike(const struct folder_files *named, const struct folder_files *indexed);
 
-/* Lists all indexes, also those of earlier versions. The caller has set the other members. */
+/* Lists all indexes. The caller has set the other members. */
 SHOAL_MUST_CHECK enum shoal_err folder_indexes_read(struct folder_indexes *all, struct errbuf *why);
-/* Gives the index for the named files. It takes one over, moves or widens one, or adds one. */
+/* Gives the index for the named files. It moves or widens one, or adds one. */
 SHOAL_MUST_CHECK enum shoal_err folder_indexes_choose(struct folder_indexes *all,
                                                       struct folder_index **out,
                                                       struct errbuf *why);
+/* Gives the index of exactly these files, which must outlive `all`. */
+SHOAL_MUST_CHECK enum shoal_err folder_indexes_find_or_add(struct folder_indexes *all,
+                                                           const struct folder_files *files,
+                                                           struct folder_index **out,
+                                                           struct errbuf *why);
 bool folder_index_has_moved_to(const struct folder_index *index, const char *path);
 /* Returns whether a running command uses the index. */
 bool folder_index_is_used(const struct folder_index *index);
@@ -67,15 +73,5 @@ bool folder_index_is_used(const struct folder_index *index);
 void folder_put_escaped(struct json_writer *w, struct slice path);
 /* Writes the members "paths", "include" and "exclude". */
 void folder_files_put(struct json_writer *w, const struct folder_files *files, bool escapes);
-
-/* Finds out which files the earlier index (folder_earlier.c) in index->dir has. If that fails, its
- * path is that directory. SHOAL_ENOTFOUND: it is no index. SHOAL_ENOMEM. */
-SHOAL_MUST_CHECK enum shoal_err folder_earlier_load(const struct folder_indexes *all,
-                                                    struct folder_index *index);
-/* Restores the collection from the index unless it exists, which is one atomic step. Then removes
- * the index unless it is in use. So it can be repeated after a kill at any point. */
-SHOAL_MUST_CHECK enum shoal_err folder_earlier_move(const struct folder_indexes *all,
-                                                    const struct folder_index *index,
-                                                    const char *collection, struct errbuf *why);
 
 #endif

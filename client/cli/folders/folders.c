@@ -1,6 +1,7 @@
 /* shoal folders and shoal forget: they list, open and erase the indexes of the user's folders, and
  * stop their server. */
 #include "client/cli/core/command.h"
+#include "client/cli/folders/migrate/earlier_index.h"
 #include "client/cli/folders/refresh.h"
 
 #include <stdio.h>
@@ -15,6 +16,7 @@ struct folders_visit {
     struct folder_files named;
     struct folder_server servers[FOLDER_SERVERS_MAX];
     struct folder_indexes all[FOLDER_SERVERS_MAX]; /* without a handle if that server never ran */
+    struct earlier_index *earlier;                 /* Only the first server has any. */
 };
 
 static int visit(struct cli *cli, enum shoal_err (*work)(const struct cli *, struct folders_visit *,
@@ -53,7 +55,7 @@ static enum shoal_err read_indexes(struct folders_visit *v, struct errbuf *why)
             TRY(folder_indexes_read(&v->all[i], why));
         }
     }
-    return SHOAL_OK;
+    return earlier_indexes_list(&v->all[0], &v->earlier, why);
 }
 
 /* --- the list --------------------------------------------------------------------------------- */
@@ -79,7 +81,16 @@ static bool add_size(void *arg, const char *name)
     return true;
 }
 
+static uint64_t size_of(const char *dir)
+{
+    struct folder_size size = { .dir = dir };
+    (void)add_size(&size, ".");
+    return size.bytes;
+}
+
 struct folder_row {
+    const struct folder_files *files;
+    const char *collection; /* NULL: it has none yet */
     const char *state;
     size_t process; /* counts from 1 */
     uint64_t bytes, passages, pending, unread, scans;
@@ -103,13 +114,8 @@ static enum shoal_err ask_collection(struct shoal *db, const char *name, struct 
 static struct folder_row describe(struct shoal *db, const struct folder_index *index,
                                   struct json_value sources)
 {
-    struct folder_size size = { .dir = index->dir };
     struct errbuf why = { 0 };
-    (void)add_size(&size, ".");
-    struct folder_row row = { .state = "earlier", .bytes = size.bytes };
-    if (index->name[0] == '\0') {
-        return row;
-    }
+    struct folder_row row = { &index->files, index->name, .bytes = size_of(index->dir) };
     const enum shoal_err rc = ask_collection(db, index->name, &row, &why);
     if (rc != SHOAL_OK && rc != SHOAL_ENOTFOUND) {
         (void)snprintf(row.problem, sizeof(row.problem), "%s", err_why(&why, rc));
@@ -132,25 +138,23 @@ static struct folder_row describe(struct shoal *db, const struct folder_index *i
     return row;
 }
 
-static void put_json(struct json_writer *w, const struct folder_index *index,
-                     const struct folder_row *row)
+static void put_json(struct json_writer *w, const struct folder_row *row)
 {
     json_begin_object(w);
-    folder_files_put(w, &index->files, false);
+    folder_files_put(w, row->files, false);
     JSON_ADD(w, KV("state", row->state), KV("bytes", row->bytes),
              KV_IF(row->process > 1, KV("process", row->process)));
-    if (index->name[0] != '\0') {
-        JSON_ADD(w, KV("collection", index->name), KV("passages", row->passages),
+    if (row->collection != NULL) {
+        JSON_ADD(w, KV("collection", row->collection), KV("passages", row->passages),
                  KV("pending", row->pending), KV("unread", row->unread), KV("scans", row->scans),
                  KV("problem", row->problem));
     }
     json_end_object(w);
 }
 
-static void put_cells(struct cli_table *t, const struct folder_index *index,
-                      const struct folder_row *row)
+static void put_cells(struct cli_table *t, const struct folder_row *row)
 {
-    const struct folder_files *f = &index->files;
+    const struct folder_files *f = row->files;
     SCOPED(buf_release) struct buf text = buf_make(LIST_BYTES_MAX);
     (void)buf_printf(&text, f->len > 1 ? "%s and %zu more" : "%s", f->paths[0], f->len - 1);
     (void)buf_printf(&text, "%s%s%s%s", f->include[0] != '\0' ? ", only " : "", f->include,
@@ -160,7 +164,7 @@ static void put_cells(struct cli_table *t, const struct folder_index *index,
     }
     table_put(t, buf_slice(&text));
     table_put_bytes(t, (double)row->bytes);
-    table_printf(t, index->name[0] != '\0' ? "%.0f of %.0f" : "-",
+    table_printf(t, row->collection != NULL ? "%.0f of %.0f" : "-",
                  (double)row->passages - (double)row->pending, (double)row->passages);
     buf_reset(&text);
     (void)buf_printf(&text, row->unread + row->scans > 0 ? "%s, %.0f to go" : "%s", row->state,
@@ -177,8 +181,8 @@ static enum shoal_err put_rows(const struct folder_indexes *all, size_t process,
     for (const struct folder_index *x = all->first; x != NULL; x = x->next) {
         struct folder_row row = describe(all->db, x, sources.result);
         row.process = process;
-        put_json(w, x, &row);
-        put_cells(table, x, &row);
+        put_json(w, &row);
+        put_cells(table, &row);
     }
     return SHOAL_OK;
 }
@@ -201,6 +205,12 @@ static enum shoal_err list(const struct cli *cli, struct folders_visit *v, struc
         is_running |= v->all[i].db != NULL && !v->servers[i].is_bare;
         has_rows |= v->all[i].first != NULL;
         TRY(v->all[i].first != NULL ? put_rows(&v->all[i], i + 1, &w, &table, why) : SHOAL_OK);
+    }
+    for (const struct earlier_index *x = v->earlier; x != NULL; x = x->next) {
+        const struct folder_row row = { &x->files, .state = "earlier", .bytes = size_of(x->dir) };
+        put_json(&w, &row);
+        put_cells(&table, &row);
+        has_rows = true;
     }
     json_end_array(&w);
     TRY(rows.failed);
@@ -302,37 +312,72 @@ static enum shoal_err erase_collection(struct shoal *db, const char *name, struc
                     : err_set(why, SHOAL_EBUSY, "its text is not erased yet; repeat the command");
 }
 
-static enum shoal_err erase_index(struct shoal *db, const struct folder_index *index,
-                                  struct errbuf *why)
+static enum shoal_err refuse_used(const struct folder_files *files, struct errbuf *why)
+{
+    return err_set(why, SHOAL_EBUSY,
+                   "a running command uses the index of %s, and would make it again: end it",
+                   files->paths[0]);
+}
+
+static enum shoal_err erase_directory(const struct folder_files *files, const char *dir,
+                                      struct errbuf *why)
 {
     const struct disk *disk = disk_real();
-    if (folder_index_is_used(index)) {
-        return err_set(why, SHOAL_EBUSY,
-                       "a running command uses the index of %s, and would make it again: end it",
-                       index->files.paths[0]);
-    }
-    TRY(index->name[0] != '\0' ? erase_collection(db, index->name, why) : SHOAL_OK);
-    TRY(disk->remove_tree(disk->arg, index->dir, why));
-    cli_notef("the index of %s%s is erased", index->files.paths[0],
-              index->files.len > 1 ? " and the other paths" : "");
+    TRY(disk->remove_tree(disk->arg, dir, why));
+    cli_notef("the index of %s%s is erased", files->paths[0],
+              files->len > 1 ? " and the other paths" : "");
     return SHOAL_OK;
 }
 
-/* Erases each index that has the path, or one below it. One of a folder above it stays, and sets
- * *above. */
-static enum shoal_err forget_path(const struct folder_indexes *all, const char *path,
-                                  bool *is_found, const char **above, struct errbuf *why)
+struct forget_request {
+    const char *path;
+    const char *above; /* a folder whose index has the path, and stays; NULL: none */
+    bool is_found;
+};
+
+/* An index is meant if it has the path, or one below it. */
+static bool is_meant(struct forget_request *f, const struct folder_files *files,
+                     bool has_moved_there)
+{
+    bool is_so = has_moved_there;
+    const char *outer = f->above;
+    for (size_t i = 0; i < files->len; i++) {
+        is_so |= folder_contains(f->path, files->paths[i]);
+        outer = folder_reaches(files->paths[i], f->path) ? files->paths[i] : outer;
+    }
+    f->is_found |= is_so;
+    f->above = is_so ? f->above : outer;
+    return is_so;
+}
+
+static enum shoal_err forget_in(const struct folder_indexes *all, struct forget_request *f,
+                                struct errbuf *why)
 {
     for (const struct folder_index *x = all->first; x != NULL; x = x->next) {
-        bool is_meant = folder_index_has_moved_to(x, path);
-        const char *outer = *above;
-        for (size_t i = 0; i < x->files.len; i++) {
-            is_meant |= folder_contains(path, x->files.paths[i]);
-            outer = folder_reaches(x->files.paths[i], path) ? x->files.paths[i] : outer;
+        if (!is_meant(f, &x->files, folder_index_has_moved_to(x, f->path))) {
+            continue;
         }
-        TRY(is_meant ? erase_index(all->db, x, why) : SHOAL_OK);
-        *is_found |= is_meant;
-        *above = is_meant ? *above : outer;
+        if (folder_index_is_used(x)) {
+            return refuse_used(&x->files, why);
+        }
+        TRY(erase_collection(all->db, x->name, why));
+        TRY(erase_directory(&x->files, x->dir, why));
+    }
+    return SHOAL_OK;
+}
+
+static enum shoal_err forget_everywhere(struct folders_visit *v, struct forget_request *f,
+                                        struct errbuf *why)
+{
+    TRY(read_indexes(v, why));
+    for (size_t i = 0; i < FOLDER_SERVERS_MAX; i++) {
+        TRY(forget_in(&v->all[i], f, why));
+    }
+    for (const struct earlier_index *x = v->earlier; x != NULL; x = x->next) {
+        if (is_meant(f, &x->files, false)) {
+            TRY(earlier_index_is_used(x) ? refuse_used(&x->files, why)
+                                         : erase_directory(&x->files, x->dir, why));
+        }
     }
     return SHOAL_OK;
 }
@@ -341,23 +386,19 @@ static enum shoal_err forget(const struct cli *cli, struct folders_visit *v, str
 {
     char path[DISK_PATH_MAX];
     const char *paths[] = { path };
-    const char *above = NULL;
-    bool is_found = false;
+    struct forget_request f = { .path = path };
+    TRY(folder_resolve(cli->words[0], path, why));
     v->named = (struct folder_files){ paths, 1, "", "" };
-    enum shoal_err rc = folder_resolve(cli->words[0], path, why);
-    rc = rc == SHOAL_OK ? read_indexes(v, why) : rc;
-    for (size_t i = 0; rc == SHOAL_OK && i < FOLDER_SERVERS_MAX; i++) {
-        rc = forget_path(&v->all[i], path, &is_found, &above, why);
-    }
+    const enum shoal_err rc = forget_everywhere(v, &f, why);
     v->named.paths = NULL;
-    if (rc == SHOAL_OK && above != NULL) {
+    TRY(rc);
+    if (f.above != NULL) {
         return err_set(why, SHOAL_ECONFLICT,
                        "%s is a part of the index of %s: forget that, or name it in a .shoalignore",
-                       path, above);
+                       path, f.above);
     }
-    return rc != SHOAL_OK || is_found
-               ? rc
-               : err_set(why, SHOAL_ENOTFOUND, "%s has no index; see `shoal folders`", path);
+    return f.is_found ? SHOAL_OK
+                      : err_set(why, SHOAL_ENOTFOUND, "%s has no index; see `shoal folders`", path);
 }
 
 /* A path that fails costs no other. */

@@ -2,6 +2,7 @@
 
 #include "base/scan.h"
 #include "client/cli/core/options.h"
+#include "client/cli/folders/migrate/earlier_settings.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -23,7 +24,6 @@ const struct user_setting user_settings[] = {
 static const struct config_option options[] = {
     { .key = "model", .kind = CONFIG_STRING },
     { .key = "writer", .kind = CONFIG_STRING },
-    { .key = "larger-model", .kind = CONFIG_STRING }, /* Files up to 0.6.0 may have it. */
     { .key = "provider", .kind = CONFIG_STRING, .repeats = true },
     { .key = "converter", .kind = CONFIG_STRING, .repeats = true, .in_lines = true },
     { .key = "threads", .kind = CONFIG_U64, .max = 256 },
@@ -77,7 +77,7 @@ enum shoal_err settings_file_load(struct config **out, struct errbuf *why)
     if (rc != SHOAL_OK || settings_file_path(path, NULL) != SHOAL_OK || access(path, F_OK) != 0) {
         return rc;
     }
-    rc = config_load_file(*out, disk_real(), path, why);
+    rc = earlier_settings_load(*out, path, why);
     if (has_secrets(*out)) {
         disk_restrict(path);
     }
@@ -129,13 +129,6 @@ static bool add(struct arena *arena, char **list, char ***end, struct slice name
     return true;
 }
 
-/* In a file of a release up to 0.6.0, the model "best" left the choice to Shoal. */
-static struct slice value_of(const struct config *file, const char *name)
-{
-    const struct slice value = slice_from_str(config_string(file, name));
-    return strcmp(name, "model") == 0 && slice_is(value, "best") ? SLICE_LIT("") : value;
-}
-
 static enum shoal_err merge(const struct config *file, struct arena *arena, char ***out)
 {
     const struct slice keys = slice_from_str(config_string(file, SETTING_KEY));
@@ -155,7 +148,8 @@ static enum shoal_err merge(const struct config *file, struct arena *arena, char
         /* A variable would overrule the file of options that the user has named instead. */
         if (getenv("SHOALD_CONFIG") == NULL ||
             !line_begins(slice_from_str(s->variable), "SHOALD_")) {
-            ok = add(arena, list, &end, slice_from_str(s->variable), value_of(file, s->name));
+            ok = add(arena, list, &end, slice_from_str(s->variable),
+                     slice_from_str(config_string(file, s->name)));
         }
     }
     for (struct text_lines l = lines_of(keys); ok && lines_next(&l);) {

@@ -1,11 +1,12 @@
-/* Earlier indexes: before there was one server for all folders, each had a server's directory of
- * its own. That was named by the folder, and by a digest of its path and the patterns. */
+#include "client/cli/folders/migrate/earlier_index.h"
+
 #include "base/mem.h"
 #include "client/cli/core/request.h"
-#include "client/cli/folders/folder_index.h"
 #include "sync/address.h"
 
 #include <ctype.h>
+#include <dirent.h>
+#include <errno.h>
 #include <limits.h>
 #include <stdio.h>
 #include <string.h>
@@ -26,7 +27,7 @@ static void mix_in(char digest[DIGEST_HEX_LEN + 1], const char *patterns)
     digest_of(both, sizeof(both) - 1, digest);
 }
 
-static bool has_digest(const struct folder_index *index, const char *path)
+static bool has_digest(const struct earlier_index *index, const char *path)
 {
     char digest[DIGEST_HEX_LEN + 1];
     digest_of(path, strlen(path), digest);
@@ -35,7 +36,7 @@ static bool has_digest(const struct folder_index *index, const char *path)
     return strncmp(strrchr(index->dir, '-') + 1, digest, DIGEST_SHOWN) == 0;
 }
 
-static bool has_name(const struct folder_index *index, const char *path)
+static bool has_name(const struct earlier_index *index, const char *path)
 {
     const char *shown = strrchr(index->dir, '/') + 1;
     const char *name = strrchr(path, '/') + 1;
@@ -48,7 +49,7 @@ static bool has_name(const struct folder_index *index, const char *path)
 }
 
 /* Looks for the index's folder at a path and above it. `from` may be NULL. */
-static bool find_above(const struct folder_index *index, const char *from, char out[PATH_MAX])
+static bool find_above(const struct earlier_index *index, const char *from, char out[PATH_MAX])
 {
     (void)snprintf(out, PATH_MAX, "%s", from == NULL ? "" : from);
     for (; out[0] == '/'; *strrchr(out, '/') = '\0') {
@@ -60,7 +61,7 @@ static bool find_above(const struct folder_index *index, const char *from, char 
 }
 
 /* Returns the path of one of its files, for mem_free, or NULL. */
-static char *read_first_file(const struct folder_index *index)
+static char *read_first_file(const struct earlier_index *index)
 {
     char text[2 * PATH_MAX];
     (void)snprintf(text, sizeof(text), "%s/stamps", index->dir);
@@ -74,14 +75,17 @@ static char *read_first_file(const struct folder_index *index)
     return address == NULL ? NULL : address_path(slice_make(address, strcspn(address, "\n")));
 }
 
-enum shoal_err folder_earlier_load(const struct folder_indexes *all, struct folder_index *index)
+static bool is_index(const char *name)
+{
+    const char *dash = strchr(name, '-');
+    return name[0] != '.' && dash != NULL && strlen(dash + 1) == DIGEST_SHOWN &&
+           strspn(dash + 1, "0123456789abcdef") == DIGEST_SHOWN;
+}
+
+/* Finds out which files the index in index->dir has. */
+static enum shoal_err identify(const struct folder_indexes *all, struct earlier_index *index)
 {
     char path[PATH_MAX];
-    const char *dash = strchr(strrchr(index->dir, '/'), '-');
-    if (dash == NULL || strlen(dash + 1) != DIGEST_SHOWN ||
-        strspn(dash + 1, "0123456789abcdef") != DIGEST_SHOWN) {
-        return SHOAL_ENOTFOUND;
-    }
     const char *named = all->named->len > 0 ? all->named->paths[0] : NULL;
     char *file = read_first_file(index);
     index->files = *all->named;
@@ -102,10 +106,49 @@ enum shoal_err folder_earlier_load(const struct folder_indexes *all, struct fold
     return index->files.paths[0] != NULL ? SHOAL_OK : SHOAL_ENOMEM;
 }
 
+static enum shoal_err read_all(const struct folder_indexes *all, DIR *dir,
+                               struct earlier_index **out)
+{
+    for (const struct dirent *e; (e = readdir(dir)) != NULL;) {
+        struct earlier_index index = { .next = *out };
+        if (!is_index(e->d_name)) {
+            continue;
+        }
+        TRY(disk_join(index.dir, sizeof(index.dir), all->server->dir, e->d_name));
+        TRY(identify(all, &index));
+        struct earlier_index *kept = arena_alloc(all->arena, sizeof(*kept));
+        TRY_ALLOC(kept);
+        *kept = index;
+        *out = kept;
+    }
+    return SHOAL_OK;
+}
+
+enum shoal_err earlier_indexes_list(const struct folder_indexes *all, struct earlier_index **out,
+                                    struct errbuf *why)
+{
+    const char *top = all->server->dir;
+    *out = NULL;
+    DIR *dir = opendir(top);
+    if (dir == NULL) {
+        return errno == ENOENT ? SHOAL_OK : err_errno(why, errno, "%s", top);
+    }
+    const enum shoal_err rc = read_all(all, dir, out);
+    (void)closedir(dir);
+    return rc;
+}
+
+bool earlier_index_is_used(const struct earlier_index *index)
+{
+    struct folder_server server;
+    folder_server_init(&server, index->dir, NULL);
+    return folder_server_is_running(&server);
+}
+
 /* --- taking it over --------------------------------------------------------------------------- */
 
 /* `path` stays empty if the index has never stored a file. */
-static enum shoal_err take_snapshot(const struct folder_index *index, const struct clock *clock,
+static enum shoal_err take_snapshot(const struct earlier_index *index, const struct clock *clock,
                                     char path[PATH_MAX], struct errbuf *why)
 {
     struct folder_server server;
@@ -145,31 +188,51 @@ static enum shoal_err restore(const struct folder_indexes *all, const char *snap
     return rc;
 }
 
-enum shoal_err folder_earlier_move(const struct folder_indexes *all,
-                                   const struct folder_index *index, const char *collection,
-                                   struct errbuf *why)
+/* Gives the collection the index's points, unless an interrupted attempt has done so. */
+static enum shoal_err fill(const struct folder_indexes *all, const struct earlier_index *index,
+                           const char *collection, struct errbuf *why)
 {
-    const struct disk *disk = disk_real();
     char snapshot[PATH_MAX] = "";
-    enum shoal_err rc = cli_fetch(CLI_ON(all->db, collection), "GET /collections/{collection}",
-                                  NULL, NULL, why);
-    if (rc == SHOAL_ENOTFOUND) {
-        err_clear(why);
-        cli_notef("taking over an earlier version's index of %s", index->files.paths[0]);
-        rc = take_snapshot(index, all->server->clock, snapshot, why);
-    }
-    if (snapshot[0] != '\0') {
-        rc = restore(all, snapshot, collection, why);
-    }
-    if (rc != SHOAL_OK || folder_index_is_used(index)) {
+    const enum shoal_err rc = cli_fetch(CLI_ON(all->db, collection),
+                                        "GET /collections/{collection}", NULL, NULL, why);
+    if (rc != SHOAL_ENOTFOUND) {
         return rc;
     }
+    err_clear(why);
+    cli_notef("taking over an earlier version's index of %s", index->files.paths[0]);
+    TRY(take_snapshot(index, all->server->clock, snapshot, why));
+    return snapshot[0] != '\0' ? restore(all, snapshot, collection, why) : SHOAL_OK;
+}
+
+static enum shoal_err convert(struct folder_indexes *all, const struct earlier_index *index,
+                              struct errbuf *why)
+{
+    const struct disk *disk = disk_real();
+    struct folder_index *heir = NULL;
     char from[PATH_MAX];
     char to[PATH_MAX];
-    (void)snprintf(from, sizeof(from), "%s/history", index->dir);
-    (void)snprintf(to, sizeof(to), "%s/indexes/%s/history", all->server->dir, collection);
-    if (access(from, F_OK) == 0 && access(to, F_OK) != 0) {
-        rc = disk->rename(disk->arg, from, to, why);
+    TRY(folder_indexes_find_or_add(all, &index->files, &heir, why));
+    TRY(fill(all, index, heir->name, why));
+    if (earlier_index_is_used(index)) {
+        return SHOAL_OK;
     }
-    return rc == SHOAL_OK ? disk->remove_tree(disk->arg, index->dir, why) : rc;
+    TRY(disk_join(from, sizeof(from), index->dir, "history"));
+    TRY(disk_join(to, sizeof(to), heir->dir, "history"));
+    if (access(from, F_OK) == 0 && access(to, F_OK) != 0) {
+        TRY(disk->rename(disk->arg, from, to, why));
+    }
+    return disk->remove_tree(disk->arg, index->dir, why);
+}
+
+enum shoal_err earlier_indexes_convert(struct folder_indexes *all, struct errbuf *why)
+{
+    struct earlier_index *first = NULL;
+    TRY(earlier_indexes_list(all, &first, why));
+    for (const struct earlier_index *x = first; x != NULL; x = x->next) {
+        if (!x->is_partial && folder_files_are_alike(all->named, &x->files)) {
+            TRY_PREFIX(convert(all, x, why), why,
+                       "an earlier index is not taken over (`shoal forget %s`)", x->files.paths[0]);
+        }
+    }
+    return SHOAL_OK;
 }
