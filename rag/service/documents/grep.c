@@ -60,7 +60,7 @@ static const struct json_key line_keys[] = {
     { JSON_FIELD("context", struct grep_line, is_context), .if_empty = JSON_LEFT_OUT,
       .description = "The line is context, not a match." },
     { JSON_FIELD("approximate", struct grep_line, is_approximate), .if_empty = JSON_LEFT_OUT,
-      .description = "An earlier version has stored the document, so `line` may be a little off." },
+      .description = "The document was stored without its lines, so `line` may be a little off." },
     { JSON_FIELD_LIST("matches", struct grep_line, matches, matches_len, match_type),
       .if_empty = JSON_LEFT_OUT, .description = "With `highlight`, where the pattern matches." },
     { JSON_FIELD("source", struct grep_line, source), .if_empty = JSON_LEFT_OUT,
