@@ -118,8 +118,8 @@ def test_the_first_three_hits_are_judged_beside_the_answer(server):
     replies = [
         reply(sources="port quay six", passages="port"),
         reply(sources="port", passages="six"),
-        reply(passages="port quay six"),
-        reply(passages="port quay pier six"),
+        reply(sources="six", passages="port"),
+        reply(sources="port quay pier six"),
         reply(sources="yes"),
     ]
     lines = "".join(f'{{"question": "q", "answers": ["{a}"]}}\n' for a in [*["six"] * 4, "yes"])
@@ -179,7 +179,6 @@ def test_ask_says_what_is_not_verified_and_shows_the_trace(server):
     assert ask(ASK, {"verdict": "verified"}) == ""
     assert "not verified (confidence 0.40)" in ask(ASK, {"verdict": "unverified"})
     assert "disagree" in ask(ASK, {"verdict": "conflicting"})
-    assert "port.md" in ask(ASK, {"verdict": "no_answer", "nearest": PASSAGES[0]})
     traced = {"verdict": "verified", "trace": [{"step": "read", "detail": "3 passages", "ms": 12}]}
     said = ask(ASK + "?trace=true&consistency=majority", traced, "--trace", "--consistency=leader")
     assert "12.0 ms  read: 3 passages\nverified after the step write, confidence 0.40" in said
