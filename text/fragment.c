@@ -3,6 +3,7 @@
 #include "base/scan.h"
 #include "text/fragment_codec.h"
 #include "text/legacy_blocks.h"
+#include "text/migrate/former_tables.h"
 
 #include <string.h>
 
@@ -23,22 +24,6 @@ static void add_context(struct block_decoder *d, struct slice context)
     }
 }
 
-/* A table without a key is unconfirmed if it was inferred from a page, which the boxes of its rows
- * show. Passages without blocks have no boxes, so there a page is enough. The advice stands where a
- * differing total would; see table_mismatch(). */
-static void doubt_earlier_tables(struct document *d, bool has_boxes)
-{
-    for (uint32_t i = 0; i < d->blocks_len; i++) {
-        const struct block *b = &d->blocks[i];
-        if (b->kind == BLOCK_ROW && (has_boxes ? !page_box_is_empty(b->box) : b->page > 0) &&
-            d->blocks[b->parent].number == 0) {
-            d->blocks[b->parent].number = TABLE_UNCONFIRMED;
-            d->blocks[b->parent].layout = SLICE_LIT(
-                "an earlier release read the file without checking, so store it again");
-        }
-    }
-}
-
 enum shoal_err fragment_read(const struct fragment *f, struct arena *arena, struct document *out)
 {
     struct fragment placed = *f;
@@ -51,7 +36,7 @@ enum shoal_err fragment_read(const struct fragment *f, struct arena *arena, stru
         d.from = placed.at;
         fragment__decode(&d, &placed);
         rc = fragment__decoder_finish(&d, arena, out);
-        doubt_earlier_tables(out, true);
+        former_tables_doubt(out, true);
     }
     if (rc != SHOAL_EPARSE) {
         return rc;
@@ -143,7 +128,7 @@ enum shoal_err fragments_join(struct fragment *list, size_t len, struct arena *a
     enum shoal_err rc = intact == len ? join_intact(list, len, arena, out) : SHOAL_EPARSE;
     rc = rc == SHOAL_EPARSE ? fragment__join_legacy(list, len, arena, out) : rc;
     if (rc == SHOAL_OK) {
-        doubt_earlier_tables(out, len == 0 || list->blocks.len > 0);
+        former_tables_doubt(out, len == 0 || list->blocks.len > 0);
     }
     return rc;
 }

@@ -1,5 +1,6 @@
-/* Legacy blocks: the adapter for passages that were stored without blocks, by an earlier release or
- * as a client's own points. Nothing else guesses structure back from a passage's text.
+/* Legacy blocks: guesses the blocks of passages that have none, such as a client's own points, and
+ * of those whose text a client has changed. Nothing else guesses structure back from a passage's
+ * text.
  *
  * Pure. Threads: any. */
 #ifndef SHOAL_TEXT_LEGACY_BLOCKS_H

@@ -244,7 +244,7 @@ static void put_unconfirmed(struct markdown_out *m, const struct block *table,
 {
     const struct slice head = table_head_layout(table);
     const struct slice mismatch = table_mismatch(table);
-    if (table_key(table->number) == 0) { /* An earlier release has kept no layout. */
+    if (table_key(table->number) == 0) { /* It has no layout. */
         (void)buf_printf(m->out, "(Unconfirmed table; %.*s.)", (int)mismatch.len, mismatch.data);
         empty_line(m);
         put_table(m, table, end);
