@@ -47,10 +47,11 @@ DIRECTORIES = {
                "service/points", "service/admin", "front/nng", "front/http", "front/qdrant",
                "front/grpc", "front/v1", "front/console", "front", "process"),
     "models": ("", "scheduling", "workers", "providers", "routing"),
-    "rag": ("source", "", "retrieve", "ingest", "tables", "compute", "question", "answer",
-            "context", "ask", "source/origin", "service", "background", "service/documents",
-            "service/tools", "service/inference", "front", "front/nng", "front/v1",
-            "front/openai", "front/ollama", "front/cohere", "front/mcp", "process"),
+    "rag": ("source", "", "retrieve", "migrate", "ingest", "tables", "compute", "question",
+            "answer", "context", "ask", "source/origin", "service", "background",
+            "service/documents", "service/tools", "service/inference", "front", "front/nng",
+            "front/v1", "front/openai", "front/ollama", "front/cohere", "front/mcp",
+            "process"),
 }
 EMBEDDED_CLIENT = {"rag", "models", "server", "extract", "query", "shard", "index", "wire", "base"}
 PARSERS = ("text/parse/", "extract/parser/worker.c", "extract/markup.", "extract/block_parts.",

@@ -24,8 +24,9 @@
 
 /* Found are those that are there, in the order asked. */
 static enum shoal_err take_former(struct documents_batch *b, struct document_in *d,
-                                  const struct point_id *ids, struct errbuf *why)
+                                  struct errbuf *why)
 {
+    const struct point_id *ids = d->points;
     const struct shard_fetch what = { .with_payload = true, .spaces = 1u << b->space };
     struct query_records found;
     TRY(query_fetch(b->collection, b->ctx, ids, d->chunks_len, &what, &found, why));
@@ -41,8 +42,8 @@ static enum shoal_err take_former(struct documents_batch *b, struct document_in 
     return SHOAL_OK;
 }
 
-/* Gives the chunks their ids, which were made without the collection. Earlier versions stored no
- * digests, so the vectors of a document's former version are also looked for by these ids. */
+/* Gives the chunks their ids, which were made without the collection. The vectors of the document's
+ * former version are looked for by these ids, which needs no digests. */
 static enum shoal_err find_former(struct documents_batch *b, struct document_in *d,
                                   struct documents_head *head, struct errbuf *why)
 {
@@ -51,17 +52,10 @@ static enum shoal_err find_former(struct documents_batch *b, struct document_in 
     if (d->vectors == NULL || (d->digests == NULL && documents_digest(b, d) != SHOAL_OK)) {
         return SHOAL_ENOMEM;
     }
-    if (d->former_points == NULL && d->chunks_len > 0) {
-        struct point_id *former = arena_array(arena, d->chunks_len, sizeof(*former));
-        for (size_t k = 0; former != NULL && k < d->chunks_len; k++) {
-            former[k] = documents_former_id(b->collection, d->points[k]);
-        }
-        d->former_points = former;
-        if (former == NULL ||
-            documents_place_ids(b->collection, documents_head_id(b->collection, d->key), head,
-                                arena, d->points, d->chunks_len) != SHOAL_OK) {
-            return SHOAL_ENOMEM;
-        }
+    if (!d->is_placed && d->chunks_len > 0) {
+        TRY(documents_place_ids(b->collection, documents_head_id(b->collection, d->key), head,
+                                arena, d->points, d->chunks_len));
+        d->is_placed = true;
     }
     /* A change of the embedder replaces vectors, and leaves the heads as they are. */
     const bool is_by_model = slice_equal(head->embedder, b->embedder) ||
@@ -69,8 +63,7 @@ static enum shoal_err find_former(struct documents_batch *b, struct document_in 
     if (d->is_stored || d->chunks_len == 0 || !is_by_model) {
         return SHOAL_OK;
     }
-    const enum shoal_err rc = take_former(b, d, d->points, why);
-    return rc == SHOAL_OK ? take_former(b, d, d->former_points, why) : rc;
+    return take_former(b, d, why);
 }
 
 static enum shoal_err find_vectors(struct documents_batch *b, struct errbuf *why)
@@ -83,7 +76,8 @@ static enum shoal_err find_vectors(struct documents_batch *b, struct errbuf *why
     for (size_t i = 0; i < b->in.len; i++) {
         keys[i] = b->in.list[i].key;
     }
-    enum shoal_err rc = documents_head_fetch(b->collection, b->ctx, keys, b->in.len, heads, why);
+    enum shoal_err rc = documents_head_fetch_to_write(b->gateway, b->collection, b->ctx, keys,
+                                                      b->in.len, heads, why);
     for (size_t i = 0; rc == SHOAL_OK && i < b->in.len; i++) {
         rc = find_former(b, &b->in.list[i], &heads[i], why);
     }

@@ -1,7 +1,7 @@
 /* Documents excerpt: stored passages of a document, read back as its blocks (text/document.h).
  *
  * The heads list a document's chunks in order, so the cost follows what is read, and not the size
- * of the collection. Documents of earlier releases are read in the same way.
+ * of the collection.
  *
  * Threads: any; blocks. Results lie in ctx->arena. */
 #ifndef SHOAL_RAG_INGEST_DOCUMENTS_EXCERPT_H

@@ -41,20 +41,17 @@
 #include "base/json/json.h"
 #include "base/point/point_id.h"
 #include "query/query.h"
+#include "rag/document_keys.h"
 #include "rag/ingest/documents_metadata.h"
+#include "server/gateway/gateway.h"
 
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
-/* What the ids of a part's points are made from: the document's id, and for part 1 and later the
- * part's number. data NULL: out of memory. */
-struct slice documents_key(struct slice document, uint32_t part, struct arena *arena);
 struct point_id documents_head_id(const struct collection *c, struct slice key);
 /* Of another chunk than the first; `id` as struct text_chunk has it. */
 struct point_id documents_chunk_id(const uint64_t id[2]);
-/* Returns the owner's id that versions up to commit 60f6744 made from such an id. */
-struct point_id documents_former_id(const struct collection *c, struct point_id id);
 
 struct documents_head {
     struct point_id id;   /* where it lies, or would lie */
@@ -75,16 +72,13 @@ struct documents_head {
     uint64_t next_chunk, next_begin;
     struct point_id *points;
     size_t points_len;
-    /* An owner's document may have a second head under its other id. These are its points. */
-    struct point_id *hidden;
-    size_t hidden_len;
 };
 
 /* Makes the ids of a document or part from those that were made without the collection (`c` NULL);
  * `len` is at least 1. Owners who share a collection get ids of their own (query/own_id.h). The
  * first becomes `head`. The others get its slot, so that one shard has them, and its first bytes,
- * so that they share pages there. Versions up to 0.4.0 gave them no such prefix; a chunk that is
- * `stored` under such an id keeps it. Reorders stored->points. SHOAL_ENOMEM. */
+ * so that they share pages there. A chunk that is `stored` under an id without these bytes
+ * keeps it. Reorders stored->points. SHOAL_ENOMEM. */
 SHOAL_MUST_CHECK enum shoal_err documents_place_ids(const struct collection *c,
                                                     struct point_id head,
                                                     struct documents_head *stored,
@@ -99,6 +93,11 @@ SHOAL_MUST_CHECK enum shoal_err documents_head_fetch(const struct collection *c,
                                                      const struct slice *keys, size_t len,
                                                      struct documents_head *out,
                                                      struct errbuf *why);
+/* The same for a request that changes them. Only here is it certain that a head has the id of
+ * documents_head_id, and that its chunks have its slot (rag/migrate/unit_move.h). */
+SHOAL_MUST_CHECK enum shoal_err documents_head_fetch_to_write(
+    struct gateway *g, const struct collection *c, const struct query_context *ctx,
+    const struct slice *keys, size_t len, struct documents_head *out, struct errbuf *why);
 /* Fetches the heads of a tenant's documents for a caller who sees all points. Without a tenant it
  * is documents_head_fetch. */
 SHOAL_MUST_CHECK enum shoal_err documents_head_fetch_of(

@@ -5,8 +5,8 @@
 
 #include "base/scan.h"
 #include "rag/ingest/documents_head.h"
+#include "rag/migrate/former_chunks.h"
 #include "server/documents/payload.h"
-#include "text/heading_path.h"
 
 #include <stdlib.h>
 
@@ -29,7 +29,7 @@ struct joined_chunks {
     uint64_t end;         /* of `text`, in the document's plain text */
     uint64_t next_chunk;  /* A point with a lower number is left from a former version. */
     uint64_t chunks_max;  /* So is one with this number or a higher one. */
-    struct slice section; /* of the last chunk of an earlier version */
+    struct slice section; /* of the last chunk whose gap was guessed */
     bool is_approximate;
     bool
         has_lines; /* Only the readers of text files tell them. A mail's bytes are not its words. */
@@ -59,24 +59,18 @@ static void add_steps(struct joined_chunks *j, const char *steps, size_t at, uin
     }
 }
 
-/* Earlier versions stored no gap. Its headings are those by which the section differs. */
+/* For a chunk that does not tell its lines. Where its headings stand in the file is not known. */
 static enum shoal_err guess_gap(struct joined_chunks *j, struct slice section, uint64_t bytes)
 {
-    struct slice before = j->section;
-    struct slice heading;
-    struct slice other;
-    j->section = slice_make(arena_strndup(j->arena, section.data, section.len), section.len);
-    TRY_ALLOC(j->section.data);
-    bool differs = false;
-    for (struct slice path = j->section; heading_path_next(&path, &heading);) {
-        differs = differs || !heading_path_next(&before, &other) || !slice_equal(heading, other);
-        if (differs) {
-            (void)buf_append_char(&j->text, '\n');
-            add_mark(j, j->text.len, 0);
-            (void)buf_append_slice(&j->text, heading);
+    const size_t from = j->text.len;
+    former_chunk_gap(j->section, section, bytes, &j->text);
+    for (size_t at = from + 1; at < j->text.len; at++) {
+        if (j->text.data[at - 1] == '\n') {
+            add_mark(j, at, 0);
         }
     }
-    (void)buf_append_str(&j->text, differs || bytes > 1 ? "\n" : bytes == 1 ? " " : "");
+    j->section = slice_make(arena_strndup(j->arena, section.data, section.len), section.len);
+    TRY_ALLOC(j->section.data);
     j->is_approximate = true;
     return SHOAL_OK;
 }

@@ -12,7 +12,7 @@
 struct document_line {
     struct slice text;                /* UTF-8, without its end */
     uint64_t number;                  /* in the file, from 1; 0: not known */
-    bool is_approximate;              /* An earlier version has not stored where lines begin. */
+    bool is_approximate;              /* Its chunk does not tell where lines begin. */
     const struct shard_record *chunk; /* in which it begins, or the nearest one */
 };
 

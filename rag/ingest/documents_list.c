@@ -5,6 +5,7 @@
 #include "rag/ingest/documents.h"
 #include "rag/ingest/documents_head.h"
 #include "rag/ingest/documents_named.h"
+#include "rag/migrate/former_chunks.h"
 #include "server/auth/caller.h"
 #include "server/documents/payload.h"
 
@@ -76,9 +77,7 @@ static enum shoal_err read_info(const struct collection *c, const struct shard_r
         out->tenant = slice_make(NULL, 0);
     }
     out->is_whole = out->hash.len > 0 && out->hash.data[0] == '"';
-    /* A server that stored no blocks has not kept all that a reader of version 3 or later gave. */
-    if (slice_is(out->reader, "\"\"") || (!json_get(json_root(doc), "blocks", &v) &&
-                                          out->reader.len > 1 && out->reader.data[1] >= '3')) {
+    if (slice_is(out->reader, "\"\"") || former_head_lost_blocks(json_root(doc), out->reader)) {
         out->reader = slice_make(NULL, 0);
     }
     if (slice_is(out->readers, READERS_NOBODY)) {

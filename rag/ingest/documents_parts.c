@@ -95,7 +95,7 @@ static enum shoal_err look_at_part(const struct documents_batch *b, const struct
     }
     keys[len - 1] = d->key;
     ctx.latest = true;
-    TRY(documents_head_fetch(c, &ctx, keys, len, heads, why));
+    TRY(documents_head_fetch_to_write(b->gateway, c, &ctx, keys, len, heads, why));
     if (d->part > 0) {
         TRY(follow(d, &heads[before], ctx.arena, why));
         TRY(check_order(d, &heads[0], why));
@@ -150,7 +150,7 @@ static enum shoal_err claim_part(struct documents_writer *w, struct document_in 
     const struct documents_head *own = &heads->own;
     if (d->is_stored) {
         TRY(documents_set_members(w, own, SLICE_LIT("{}"), why));
-    } else if (!own->is_there || point_id_compare(&own->id, &d->points[0]) != 0) {
+    } else if (!own->is_there) {
         TRY(documents_reserve(w, d->points[0],
                               collection_readers_of(w->collection, d->id, heads->readers), why));
     } else {
@@ -197,7 +197,7 @@ static enum shoal_err give_up_part(struct documents_writer *w, const struct docu
                                    struct errbuf *why)
 {
     struct document_unit unit;
-    if (!own->is_there || own->points_len + own->hidden_len > 0) {
+    if (!own->is_there || own->points_len > 0) {
         return SHOAL_EEXISTS;
     }
     enum shoal_err rc = documents_plan(w, NULL, own, &unit);

@@ -112,8 +112,7 @@ static void put_head(struct json_writer *w, const struct documents_batch *b,
     json_key(w, "chunk_ids");
     json_begin_array(w);
     put_ids(w, d->points, d->chunks_len);
-    put_ids(w, head->old[0], head->old_len[0]);
-    put_ids(w, head->old[1], head->old_len[1]);
+    put_ids(w, head->old, head->old_len);
     json_end_array(w);
     if (head->revision != NULL) {
         json_member_str(w, "revision", head->revision);

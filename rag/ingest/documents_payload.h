@@ -14,8 +14,8 @@ struct head_state {
     const struct documents_head *former; /* the head that is replaced */
     bool is_whole;                       /* all new passages are there, and no old one */
     const char *revision;                /* NULL: nothing is left to do */
-    const struct point_id *old[2];       /* points that are still to be deleted */
-    size_t old_len[2];
+    const struct point_id *old;          /* points that are still to be deleted */
+    size_t old_len;
 };
 
 /* `head` counts for chunk 0 only. SHOAL_ENOMEM, SHOAL_ETOOBIG. */

@@ -81,10 +81,10 @@ struct document_in {
     size_t text_len;         /* of the plain text that the chunks lie in */
     struct slice key;        /* see documents_head.h */
     struct point_id *points; /* of the chunks; documents_cut makes them without the collection */
-    const struct point_id *former_points; /* as earlier versions made them */
-    const float **vectors;                /* of the chunks */
-    const float **standby_vectors;        /* by the standby embedder; NULL: there is none */
-    size_t readers_bytes, blanks_bytes;   /* that the stored head adds to a chunk; to old points */
+    bool is_placed;          /* `points` have been through documents_place_ids. */
+    const float **vectors;   /* of the chunks */
+    const float **standby_vectors;      /* by the standby embedder; NULL: there is none */
+    size_t readers_bytes, blanks_bytes; /* that the stored head adds to a chunk; to old points */
     char part_hash[17];
     bool is_stored;       /* This part is stored already, just as it is. */
     bool was_there;       /* A former version existed. */

@@ -29,7 +29,7 @@ struct stored_window {
     bool has_file_lines; /* Its original is kept, and its reader has counted the lines of that. */
 };
 
-/* Blocks of earlier releases have the page on which their chunk begins. Its spans know better. */
+/* Guessed blocks have the page on which their chunk begins. Its spans know better. */
 static enum shoal_err find_pages(const struct collection *c, struct excerpt *e, struct arena *arena)
 {
     struct passage chunk = { .page = 0 };

@@ -1,6 +1,5 @@
 #include "rag/ingest/documents_reuse.h"
 
-#include "base/hash.h"
 #include "base/json/json_members.h"
 #include "base/log.h"
 #include "models/embedder_fingerprint.h"
@@ -13,8 +12,6 @@
 #include "server/documents/payload.h"
 #include "shard/filter/filter_term.h"
 
-#include <inttypes.h>
-#include <stdio.h>
 #include <stdlib.h>
 
 /* A write needs only its own shards, so it does not wait long for the others. */
@@ -23,32 +20,22 @@
 
 /* --- digests ---------------------------------------------------------------------------------- */
 
-static uint64_t mix(uint64_t seed, struct slice text)
-{
-    return hash64_seeded(text.len == 0 ? "" : text.data, text.len, seed + text.len);
-}
-
 enum shoal_err documents_digest(const struct documents_batch *b, struct document_in *d)
 {
     /* The default embedder may change, and then its vectors are of no use. */
     const struct slice model = b->collection->embedder[0] == '\0' ? b->embedder : SLICE_LIT("");
-    const uint64_t seed = mix(mix(mix(0, collection_owner(b->collection)), model),
-                              passage_own_title(d->title, d->id));
+    const uint64_t seed = documents_digest_seed(collection_owner(b->collection), model,
+                                                passage_own_title(d->title, d->id));
     d->digests = arena_array(b->ctx->arena, d->chunks_len, sizeof(*d->digests));
     for (size_t k = 0; d->digests != NULL && k < d->chunks_len; k++) {
-        d->digests[k] = mix(mix(seed, d->chunks[k].heading), d->chunks[k].text);
+        d->digests[k] = documents_chunk_digest(seed, d->chunks[k].heading, d->chunks[k].text);
     }
     return d->digests == NULL ? SHOAL_ENOMEM : SHOAL_OK;
 }
 
-void documents_print_digest(uint64_t digest, char out[DOCUMENTS_DIGEST_LEN + 1])
-{
-    (void)snprintf(out, DOCUMENTS_DIGEST_LEN + 1, "%016" PRIx64, digest);
-}
-
 uint64_t documents_scan_digest(const struct collection *c, struct slice file_hash)
 {
-    return mix(mix(1, collection_owner(c)), file_hash);
+    return documents_mix(documents_mix(1, collection_owner(c)), file_hash);
 }
 
 /* --- lookups ---------------------------------------------------------------------------------- */

@@ -13,16 +13,12 @@
 
 #include "rag/ingest/documents_store.h"
 
-#define DOCUMENTS_DIGEST "text_digest"
-#define DOCUMENTS_DIGEST_LEN 16
-
 /* Returns `c` if it has the index of digests or has now got it, and else NULL. */
 const struct collection *documents_reuse_source(struct gateway *g, const struct collection *c,
                                                 const struct query_context *ctx);
 /* Gives the document its digests. SHOAL_ENOMEM. */
 SHOAL_MUST_CHECK enum shoal_err documents_digest(const struct documents_batch *b,
                                                  struct document_in *d);
-void documents_print_digest(uint64_t digest, char out[DOCUMENTS_DIGEST_LEN + 1]);
 /* Returns the digest of a stored chunk, or 0. */
 uint64_t documents_read_digest(struct json_value payload);
 /* Returns the digest by which the head of a scan is found. */

@@ -4,10 +4,10 @@
  * orders all requests about it, through whichever gateway they come. No gateway holds a lock, and
  * one that dies leaves the old version or the new one.
  *
- * Some changes need several entries: those of a document in parts (documents_parts.h), of one that
- * is too large for an entry, and of one that an earlier version has spread over the shards. The
- * first entry then takes the hash from the head, and the last one gives it back or deletes the
- * head. In between the head names all points, and the next request takes over what is left to do.
+ * Some changes need several entries: those of a document in parts (documents_parts.h), and of one
+ * that is too large for an entry. The first entry then takes the hash from the head, and the last
+ * one gives it back or deletes the head. In between the head names all points, and the next request
+ * takes over what is left to do.
  *
  * Private to documents*.c. Threads: as the request. */
 #ifndef SHOAL_RAG_INGEST_DOCUMENTS_STORE_H

@@ -4,7 +4,7 @@
  *     "tables"  an array with an object for each piece; false: they are too many or too large
  *
  * A document's head also has marks behind its digests (documents_reuse.h). The index of those then
- * finds the documents with tables. Earlier releases read only the first digest.
+ * finds the documents with tables.
  *
  * Pure. Threads: any. */
 #ifndef SHOAL_RAG_INGEST_DOCUMENTS_TABLES_H
@@ -14,7 +14,7 @@
 #include "rag/ingest/documents_excerpt.h"
 #include "rag/ingest/documents_prepare.h"
 
-#define DOCUMENTS_MARK_BLOCKS "blocks" /* No earlier release has stored the document. */
+#define DOCUMENTS_MARK_BLOCKS "blocks" /* The document's chunks have their blocks. */
 #define DOCUMENTS_MARK_TABLES "tables" /* One of its parts may have a table. */
 
 /* A table block with those that continue it in one part, as on the next page. */

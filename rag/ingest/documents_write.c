@@ -119,7 +119,6 @@ enum shoal_err documents_set_in_units(struct documents_writer *w,
         guards[i] = (struct shard_guard){ .id = h->id, .version = h->version };
         (void)buf_append(&ids, &h->id, sizeof(h->id));
         (void)buf_append(&ids, h->points, h->points_len * sizeof(h->id));
-        (void)buf_append(&ids, h->hidden, h->hidden_len * sizeof(h->id));
     }
     const enum shoal_err rc = guards == NULL || ids.failed != SHOAL_OK
                                   ? SHOAL_ENOMEM
@@ -233,7 +232,8 @@ static enum shoal_err delete_points(struct documents_writer *w, const struct poi
 enum shoal_err documents_read_heads(struct documents_writer *w, const struct slice *keys,
                                     size_t len, struct documents_head *out, struct errbuf *why)
 {
-    return documents_head_fetch(w->collection, &w->ctx, keys, len, out, why);
+    return documents_head_fetch_to_write(w->batch->gateway, w->collection, &w->ctx, keys, len, out,
+                                         why);
 }
 
 struct slice documents_next_readers(const struct document_in *d, const struct documents_head *head)
@@ -247,11 +247,7 @@ struct slice documents_next_readers(const struct document_in *d, const struct do
 enum shoal_err documents_plan(struct documents_writer *w, const struct document_in *next,
                               const struct documents_head *head, struct document_unit *out)
 {
-    const struct collection *c = w->collection;
     const size_t kept_len = next != NULL ? next->chunks_len : 1;
-    const size_t old_len = head->points_len + head->hidden_len;
-    const struct point_id anchor = next != NULL ? next->points[0] : head->id;
-    const bool is_at_anchor = point_id_compare(&anchor, &head->id) == 0;
     struct point_id *kept = arena_array(&w->scratch, kept_len, sizeof(*kept));
     *out = (struct document_unit){
         .next = next,
@@ -261,11 +257,10 @@ enum shoal_err documents_plan(struct documents_writer *w, const struct document_
                        ? head->readers
                        : documents_next_readers(next, head),
         .metadata = head->metadata,
-        .guard = { .id = anchor, .version = is_at_anchor ? head->version : 0 },
-        .near = arena_array(&w->scratch, old_len, sizeof(*out->near)),
-        .far = arena_array(&w->scratch, old_len, sizeof(*out->far)),
+        .guard = { .id = head->id, .version = head->version },
+        .old = arena_array(&w->scratch, head->points_len, sizeof(*out->old)),
     };
-    if (kept == NULL || out->near == NULL || out->far == NULL ||
+    if (kept == NULL || out->old == NULL ||
         (next != NULL && !documents_is_unfinished(w, head) &&
          documents_metadata_next(next, &head->metadata, &w->scratch, &out->metadata) != SHOAL_OK)) {
         return SHOAL_ENOMEM;
@@ -273,19 +268,11 @@ enum shoal_err documents_plan(struct documents_writer *w, const struct document_
     if (!documents_is_unfinished(w, head)) {
         documents_cache_save(w, head, next);
     }
-    memcpy(kept, next != NULL ? next->points : &anchor, kept_len * sizeof(*kept));
+    memcpy(kept, next != NULL ? next->points : &head->id, kept_len * sizeof(*kept));
     qsort(kept, kept_len, sizeof(*kept), filter_id_compare);
-    const size_t shard = collection_shard_of(c, c->groups, &anchor);
-    for (size_t i = 0; i < old_len; i++) {
-        const struct point_id *id = i < head->points_len ? &head->points[i]
-                                                         : &head->hidden[i - head->points_len];
-        if (bsearch(id, kept, kept_len, sizeof(*kept), filter_id_compare) != NULL) {
-            continue;
-        }
-        if (collection_shard_of(c, c->groups, id) == shard) {
-            out->near[out->near_len++] = *id;
-        } else {
-            out->far[out->far_len++] = *id;
+    for (const struct point_id *id = head->points; id < head->points + head->points_len; id++) {
+        if (bsearch(id, kept, kept_len, sizeof(*kept), filter_id_compare) == NULL) {
+            out->old[out->old_len++] = *id;
         }
     }
     return SHOAL_OK;
@@ -318,19 +305,19 @@ static bool fits_one_op(const struct documents_writer *w, const struct document_
     return documents_bytes(w->batch, d) <= DOCUMENTS_OP_BYTES_MAX;
 }
 
-/* The old points of all units, near or far; with `heads` these come last. NULL: out of memory. */
+/* The old points of all units; with `heads` these come last. NULL: out of memory. */
 static struct point_id *list_old(struct documents_writer *w, const struct document_unit *units,
-                                 size_t len, bool far, bool heads, size_t *out_len)
+                                 size_t len, bool heads, size_t *out_len)
 {
     size_t room = len;
     for (size_t i = 0; i < len; i++) {
-        room += far ? units[i].far_len : units[i].near_len;
+        room += units[i].old_len;
     }
     struct point_id *ids = arena_array(&w->scratch, room, sizeof(*ids));
     *out_len = 0;
     for (size_t i = 0; ids != NULL && i < len; i++) {
-        const size_t n = far ? units[i].far_len : units[i].near_len;
-        memcpy(ids + *out_len, far ? units[i].far : units[i].near, n * sizeof(*ids));
+        const size_t n = units[i].old_len;
+        memcpy(ids + *out_len, units[i].old, n * sizeof(*ids));
         *out_len += n;
     }
     for (size_t i = 0; ids != NULL && heads && i < len; i++) {
@@ -347,15 +334,15 @@ static enum shoal_err add_unit(struct documents_writer *w, struct upsert_points 
 {
     const struct document_in *d = unit->next;
     const bool fits = fits_one_op(w, d);
-    const bool blanks = fits && unit->near_len <= *blanks_left;
+    const bool blanks = fits && unit->old_len <= *blanks_left;
     const bool drops_parts = d->is_last && unit->head.parts > 1;
-    const bool is_whole = blanks && unit->far_len == 0 && !drops_parts;
-    *is_done = is_whole && unit->near_len == 0;
+    const bool is_whole = blanks && !drops_parts;
+    *is_done = is_whole && unit->old_len == 0;
     const struct head_state head = { .former = &unit->head,
                                      .is_whole = is_whole,
                                      .revision = *is_done ? NULL : w->revision,
-                                     .old = { unit->near, unit->far },
-                                     .old_len = { unit->near_len, unit->far_len } };
+                                     .old = unit->old,
+                                     .old_len = unit->old_len };
     struct slice blank;
     /* A blank has no id by which a rule could hide it. */
     enum shoal_err rc = documents_blank(
@@ -363,9 +350,9 @@ static enum shoal_err add_unit(struct documents_writer *w, struct upsert_points 
     for (size_t k = 0; k < (fits ? d->chunks_len : 1) && rc == SHOAL_OK; k++) {
         rc = upsert_add(w, u, unit, k, &head);
     }
-    for (size_t k = 0; blanks && k < unit->near_len; k++) {
+    for (size_t k = 0; blanks && k < unit->old_len; k++) {
         u->payloads[u->len] = blank;
-        u->ids[u->len++] = unit->near[k];
+        u->ids[u->len++] = unit->old[k];
         --*blanks_left;
     }
     return rc;
@@ -377,13 +364,13 @@ enum shoal_err documents_begin(struct documents_writer *w, const struct document
     struct upsert_points u;
     struct guard_list guards;
     size_t chunks = 0;
-    size_t near = 0;
+    size_t old = 0;
     for (size_t i = 0; i < len; i++) {
         chunks += units[i].next->chunks_len;
-        near += units[i].near_len;
+        old += units[i].old_len;
     }
     assert(chunks <= OP_POINTS_MAX);
-    size_t blanks_left = near < OP_POINTS_MAX - chunks ? near : OP_POINTS_MAX - chunks;
+    size_t blanks_left = old < OP_POINTS_MAX - chunks ? old : OP_POINTS_MAX - chunks;
     if (upsert_init(w, chunks + blanks_left, &u) != SHOAL_OK ||
         list_guards(w, units, len, &guards) != SHOAL_OK) {
         return SHOAL_ENOMEM;
@@ -402,13 +389,13 @@ enum shoal_err documents_begin_delete(struct documents_writer *w, const struct d
 {
     struct guard_list guards;
     size_t ids_len = 0;
-    struct point_id *ids = list_old(w, units, len, false, true, &ids_len);
+    struct point_id *ids = list_old(w, units, len, true, &ids_len);
     if (ids == NULL || list_guards(w, units, len, &guards) != SHOAL_OK) {
         return SHOAL_ENOMEM;
     }
     *is_done = ids_len <= OP_POINTS_MAX;
     for (size_t i = 0; i < len; i++) {
-        *is_done = *is_done && units[i].far_len == 0 && units[i].head.parts == 1;
+        *is_done = *is_done && units[i].head.parts == 1;
     }
     if (*is_done) {
         const struct op op = { .kind = OP_DELETE, .points_len = (uint32_t)ids_len, .points = ids };
@@ -467,19 +454,15 @@ enum shoal_err documents_finish(struct documents_writer *w, const struct documen
 {
     const bool stores = units[0].next != NULL;
     struct guard_list guards;
-    size_t far_len = 0;
-    size_t near_len = 0;
-    const struct point_id *far = list_old(w, units, len, true, false, &far_len);
-    const struct point_id *near = list_old(w, units, len, false, !stores, &near_len);
-    if (far == NULL || near == NULL || list_guards(w, units, len, &guards) != SHOAL_OK) {
+    size_t old_len = 0;
+    const struct point_id *old = list_old(w, units, len, !stores, &old_len);
+    if (old == NULL || list_guards(w, units, len, &guards) != SHOAL_OK) {
         return SHOAL_ENOMEM;
     }
     if (stores && !fits_one_op(w, units[0].next)) { /* such a unit is written alone */
         TRY(write_bodies(w, &units[0], why));
     }
-    /* No later version has the id of a far point, so these need no guard. */
-    TRY(delete_points(w, far, far_len, (struct guard_list){ .len = 0 }, why));
-    TRY(delete_points(w, near, near_len, guards, why));
+    TRY(delete_points(w, old, old_len, guards, why));
     return stores ? complete_heads(w, units, len, guards, why) : SHOAL_OK;
 }
 
@@ -500,34 +483,27 @@ static enum shoal_err check_unchanged(struct documents_writer *w, const struct d
 /* The part is in another shard than the document's head, so no guard can cover both. The part is
  * read first. A request that wants to keep it changes the document's head and then the part. */
 static enum shoal_err delete_part(struct documents_writer *w, struct slice key,
-                                  const struct documents_head *document, bool *is_gone,
-                                  struct errbuf *why)
+                                  const struct documents_head *document, struct errbuf *why)
 {
     struct documents_head head;
     struct document_unit unit;
-    *is_gone = true;
     TRY(documents_read_heads(w, &key, 1, &head, why));
     if (!head.is_there) {
         return SHOAL_OK;
     }
     TRY(check_unchanged(w, document, why));
     TRY(documents_plan(w, NULL, &head, &unit));
-    /* A part that lacks some points must not count as stored. */
-    *is_gone = unit.far_len == 0 || head.part_hash.len == 0;
-    return *is_gone ? documents_finish(w, &unit, 1, why)
-                    : documents_set_members(w, &head, SLICE_LIT("{\"part_hash\":null}"), why);
+    return documents_finish(w, &unit, 1, why);
 }
 
 enum shoal_err documents_delete_parts(struct documents_writer *w, struct slice id,
                                       const struct documents_head *head, uint32_t first,
                                       uint32_t end, struct errbuf *why)
 {
-    while (end > first) {
-        bool is_gone = false;
+    for (; end > first; end--) {
         const struct slice key = documents_key(id, end - 1, &w->scratch);
         TRY_ALLOC(key.data);
-        TRY(delete_part(w, key, head, &is_gone, why));
-        end -= is_gone;
+        TRY(delete_part(w, key, head, why));
     }
     return SHOAL_OK;
 }

@@ -6,8 +6,7 @@
  * first, the write returns SHOAL_EEXISTS, and documents_retry plans it again.
  *
  * An op cannot both add and delete points. So the op that adds the new points also *blanks* the old
- * ones: it leaves them with nothing but their readers. A second op deletes them. Versions up to
- * commit 60f6744 spread a unit over all shards; such *far* points can only be deleted afterwards.
+ * ones: it leaves them with nothing but their readers. A second op deletes them.
  *
  * Private to documents*.c. Threads: as the request. */
 #ifndef SHOAL_RAG_INGEST_DOCUMENTS_WRITE_H
@@ -39,8 +38,8 @@ struct document_unit {
     struct slice readers;              /* of the next version, as in struct documents_head */
     struct document_metadata metadata; /* of the next version */
     struct shard_guard guard;
-    struct point_id *near, *far; /* old points, in the shard of the guard and in others */
-    size_t near_len, far_len;
+    struct point_id *old; /* the points that go, except the head */
+    size_t old_len;
 };
 
 void documents_writer_init(struct documents_writer *w, const struct documents_batch *b,
@@ -60,8 +59,7 @@ SHOAL_MUST_CHECK enum shoal_err documents_read_heads(struct documents_writer *w,
                                                      const struct slice *keys, size_t len,
                                                      struct documents_head *out,
                                                      struct errbuf *why);
-/* Finds the guard and the old points. The near ones leave out the head. Their vectors go to the
- * batch's cache. SHOAL_ENOMEM. */
+/* Finds the guard and the old points. Their vectors go to the batch's cache. SHOAL_ENOMEM. */
 SHOAL_MUST_CHECK enum shoal_err documents_plan(struct documents_writer *w,
                                                const struct document_in *next,
                                                const struct documents_head *head,

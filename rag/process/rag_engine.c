@@ -26,6 +26,7 @@ enum shoal_err rag_engine_start(struct rag_engine *e, struct engine *engine)
         return SHOAL_OK;
     }
     TRY(backfill_start(&e->backfill, g));
+    TRY(migration_start(&e->migration, g, e->backups));
     return rollout_writer_start(&e->rollouts, g, e->parts.router);
 }
 
@@ -41,6 +42,7 @@ void rag_engine_close(struct rag_engine *e)
     if (e->parts.backlog == NULL) {
         return;
     }
+    migration_stop(&e->migration);
     backfill_join(&e->backfill);
     job_stop(&e->rollouts.job);
     model_router_free(e->parts.router);

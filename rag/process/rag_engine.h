@@ -10,6 +10,7 @@
 #include "models/routing/rollout_trial.h"
 #include "rag/ingest/backfill.h"
 #include "rag/ingest/document_progress.h"
+#include "rag/migrate/migration.h"
 #include "rag/parts.h"
 #include "rag/tables/table_cache.h"
 #include "server/engine.h"
@@ -17,6 +18,8 @@
 struct rag_engine {
     struct rag_parts parts; /* It comes first, so a pointer to the whole is the module's state. */
     struct backfill backfill;
+    const struct backups *backups; /* The owner may set it before the start. */
+    struct migration migration;
     struct table_cache tables;
     struct parser_pool parsers;
     struct document_progress ingests;

@@ -108,6 +108,7 @@ enum shoal_err rag_process_start(struct process *p, struct errbuf *why)
     struct model_router *router = r->engine.parts.router;
     model_router_set_costs(router, p->costs);
     TRY(p->service == NULL ? SHOAL_OK : open_documents(p, r, why));
+    r->engine.backups = p->backups;
     TRY(rag_engine_start(&r->engine, p->engine));
     TRY(model_discovery_new(router, engine_directory(p->engine), p->peers, &r->finder, why));
     if (p->service == NULL) {

@@ -3,7 +3,7 @@
  * A name, a code or a number has next to no meaning for an embedder. So the text, the section, the
  * title and the words of the path of every chunk are in payload indexes that rank by BM25, made
  * with the collection. They have variants: stems, and the parts of identifiers. A collection that
- * an earlier version made gets the indexes, or their variants, when it is first asked. Until then,
+ * lacks the indexes, or their variants, gets them when it is first asked. Until then,
  * or where they cannot be, passages are found without them.
  *
  * Threads: any; blocks. */

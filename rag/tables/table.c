@@ -175,7 +175,7 @@ static enum shoal_err add_row(struct table_builder *b, const struct document *d,
         const struct document_cell *cell = &d->cells[row->first + i];
         const struct document_column *from = &d->columns[table->first + cell->column];
         if (!text_holds(d->text, cell->text)) {
-            continue; /* The reader of an earlier release has filled it down. */
+            continue; /* It was filled down from a row above. */
         }
         struct growing_column *g = column_at(b, map[cell->column]);
         spelled += (spelled > 0 ? strlen(" | ") : 0) + cell->text.len + g->column.name.len +

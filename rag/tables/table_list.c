@@ -82,7 +82,7 @@ static enum shoal_err add_pieces(struct table_lister *r, struct json_value paylo
     const bool has_list = json_get(payload, "tables", &list);
     if (!has_list || json_len(list) == 0 || head->points_len == 0) {
         r->out->oversized += has_list && json_kind(list) == JSON_BOOL;
-        /* A table may go on in a part that is gone, oversized, or from an earlier release. */
+        /* A table may go on in a part that is gone, oversized, or without blocks. */
         r->common.is_partial |= has_list || !json_get(payload, "blocks", &v);
         r->open = NULL;
         return SHOAL_OK;

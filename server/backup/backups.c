@@ -320,6 +320,11 @@ enum shoal_err backups_new(const struct backups_config *config, struct backups *
     return SHOAL_OK;
 }
 
+const char *backups_lock_name(const struct backups *b, size_t store)
+{
+    return store < b->targets.len ? b->targets.list[store].url : NULL;
+}
+
 bool backups_are_busy(struct backups *b)
 {
     bool is_busy = waker_is_busy(b->waker);

@@ -184,6 +184,9 @@ SHOAL_MUST_CHECK enum shoal_err backups_put_to_sleep(struct backups *b, struct s
                                                      uint64_t deadline_ns, struct errbuf *why);
 /* Tells whether the schedule or the scrub is at work, or a collection falls asleep or wakes. */
 bool backups_are_busy(struct backups *b);
+/* Returns the name of the cluster lock under which the backups of a store are made, or NULL behind
+ * the last store. It lives as long as `b`. */
+const char *backups_lock_name(const struct backups *b, size_t store);
 /* Ends the schedule; what is under way ends with the snapshots (snapshots_stop). Idempotent. */
 void backups_stop(struct backups *b);
 void backups_free(struct backups *b); /* NULL is fine */

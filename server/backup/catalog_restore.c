@@ -8,6 +8,7 @@
 #include "server/catalog/source_records.h"
 #include "server/directory/record_change.h"
 #include "server/directory/tenant_change.h"
+#include "server/documents/layout.h"
 
 #include <string.h>
 
@@ -112,7 +113,8 @@ enum shoal_err catalog_restore_records(const struct catalog_restore *r, struct e
         const struct catalog_record *saved = r->saved->records[i];
         const struct slice name = slice_from_str(saved->name);
         const struct catalog_record *now = catalog_records_find(m, saved->kind, name);
-        if (strcmp(saved->kind, SOURCE_STATUS_KIND) == 0) {
+        if (strcmp(saved->kind, SOURCE_STATUS_KIND) == 0 ||
+            strcmp(saved->kind, DOCUMENTS_MIGRATED_KIND) == 0) {
             continue;
         }
         if (now == NULL) {

@@ -6,6 +6,10 @@
 
 #include "query/query.h"
 
+/* The catalog's records of this kind say which shards are converted (rag/migrate/migration.h). A
+ * restore makes new shards, and so leaves them out. */
+#define DOCUMENTS_MIGRATED_KIND "documents_migrated"
+
 /* The space in which a collection's documents have their vectors. SHOAL_EINVAL. */
 SHOAL_MUST_CHECK enum shoal_err passages_space(const struct collection *c, uint32_t *space,
                                                struct errbuf *why);

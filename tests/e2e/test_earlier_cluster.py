@@ -80,6 +80,30 @@ def check_answers(node, kept, only="/"):
         assert found is None, f"{key} {method} {path} {json.dumps(body)}\n{found}"
 
 
+def check_moved(node, kept):
+    """The documents of 0.2.0 get other point ids, and with them another order. Takes their answers
+    out of `kept`."""
+    def place(one):
+        told = one.get("payload", one)
+        owner = told.get("tenant") if "payload" in one else told.get("hash")
+        return json.dumps([told.get("document", one.get("id")), owner, told.get("chunk")])
+
+    def without_ids(answer):
+        if isinstance(answer, list) and all(isinstance(one, dict) for one in answer):
+            return sorted(map(without_ids, answer), key=place)
+        if not isinstance(answer, dict):
+            return answer
+        dropped = ("chunk_ids", "id") if "payload" in answer or "text" in answer else ()
+        return {key: without_ids(value) for key, value in answer.items() if key not in dropped}
+
+    for key, method, path, body, result in [one for one in kept["answers"] if "/docs/" in one[2]]:
+        headers = {"api-key": kept["keys"][key]} if key else {}
+        now = node.ok(method, path, body, headers=headers)
+        found = differs(without_ids(result), without_ids(now))
+        assert found is None, f"{key} {method} {path}\n{found}"
+    kept["answers"] = [one for one in kept["answers"] if "/docs/" not in one[2]]
+
+
 def check_rights(node, keys):
     def status(key, path, body):
         return node.call("POST", f"/collections/{path}", body, headers={"api-key": keys[key]})[0]
@@ -106,6 +130,9 @@ def test_a_cluster_opens_whole_and_goes_on(tmp_path, commit):
     env = clock_at(kept["time"]) if CAN_SET_CLOCK else None
     with opened(tmp_path, generator=",generator", env=env) as nodes:
         a, b, c = nodes
+        if commit == "60f6744":
+            until(lambda: any(node.times_logged("have today's form") for node in nodes), nodes)
+            check_moved(b, kept)
         for node in nodes:
             until(lambda node=node: is_whole(node, ["a", "b", "c"]), nodes, seconds=60)
             check_answers(node, kept)
