@@ -1,13 +1,18 @@
-/* One mutex guards the list of all jobs and their states. A timer thread hands due jobs to workers,
+/* One mutex guards the heap of all jobs and their states. A timer thread hands due jobs to workers,
  * and runs none itself. Idle workers form a stack, so the same few do all the work and the others
  * end. A worker that finishes a run takes the next due job. Before the timer starts another thread
  * it waits a moment for that, so that short jobs which are due together share one.
  *
- * The runner holds no heap memory: jobs belong to their owners, and a worker is on its own stack.
- * Each thread that ends joins the one that ended before it, and the last job_stop joins the last.
- */
+ * Every started job is in the heap, under a time that is never later than its next run. The time
+ * may be too early, as for a job that still runs or was cancelled, and is corrected once it has
+ * come.
+ *
+ * The runner allocates only while it has many jobs: jobs belong to their owners, and a worker is on
+ * its own stack. Each thread that ends joins the one that ended before it, and the last job_stop
+ * joins the last. */
 #include "base/job.h"
 
+#include "base/heap.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/order.h"
@@ -17,6 +22,7 @@
 #include <assert.h>
 #include <pthread.h>
 #include <stdio.h>
+#include <string.h>
 #include <sys/resource.h>
 
 #define NEVER UINT64_MAX
@@ -25,6 +31,14 @@
 #define NO_THREAD_MS 100 /* between attempts to start a thread */
 /* No wait is longer, so that its deadline is within the range of the system's clock. */
 #define WAIT_MS_MAX 3600000
+#define FEW_JOBS 512 /* for which the heap needs no allocation */
+
+struct job_slot {
+    uint64_t look_ns;
+    struct job *job;
+};
+
+static struct job_slot few_slots[FEW_JOBS];
 
 struct job_worker {
     struct job_worker *below; /* on the stack of idle workers */
@@ -34,7 +48,8 @@ struct job_worker {
 
 static struct job_runner {
     struct mutex mutex;
-    struct job *jobs;
+    struct job_slot *slots; /* the heap, with the earliest at the root */
+    size_t len, capacity;
     struct job_worker *idle;
     unsigned threads_len; /* the timer and the workers */
     struct thread timer;  /* not started while there is none */
@@ -59,6 +74,8 @@ static void init_runner(void)
     mutex_init(&runner.mutex);
     cond_init(&runner.sooner);
     cond_init(&runner.shrunk);
+    runner.slots = few_slots;
+    runner.capacity = FEW_JOBS;
     unused_runner = runner;
     (void)pthread_atfork(NULL, NULL, reset_runner); /* It fails only without memory. */
 }
@@ -85,6 +102,66 @@ static bool wait_until(struct cond *cond, uint64_t until_ns)
     return cond_wait_until(cond, &runner.mutex, min_u64(until_ns, add_ms(now_ns(), WAIT_MS_MAX)));
 }
 
+/* --- the heap; these need the mutex ----------------------------------------------------------- */
+
+static int compare_slots(const void *a, const void *b, void *arg)
+{
+    const uint64_t a_ns = ((const struct job_slot *)a)->look_ns;
+    const uint64_t b_ns = ((const struct job_slot *)b)->look_ns;
+    (void)arg;
+    return (a_ns < b_ns) - (a_ns > b_ns);
+}
+
+static void note_place(void *slot, size_t at, void *arg)
+{
+    (void)arg;
+    ((struct job_slot *)slot)->job->state.at = at;
+}
+
+static void put_slot(size_t at, struct job_slot slot)
+{
+    const struct heap heap = { runner.slots, sizeof(slot), compare_slots, NULL, note_place };
+    heap_put(heap, runner.len, at, &slot);
+}
+
+static void look_at(struct job *job, uint64_t look_ns)
+{
+    put_slot(job->state.at, (struct job_slot){ look_ns, job });
+}
+
+static void move_slots(struct job_slot *to, size_t capacity)
+{
+    memcpy(to, runner.slots, runner.len * sizeof(*to));
+    if (runner.slots != few_slots) {
+        mem_free(runner.slots);
+    }
+    runner.slots = to;
+    runner.capacity = capacity;
+}
+
+static enum shoal_err add_slot(struct job *job, struct errbuf *why)
+{
+    if (runner.len == runner.capacity) {
+        struct job_slot *more = mem_calloc(2 * runner.capacity, sizeof(*more));
+        if (more == NULL) {
+            return err_set(why, SHOAL_ENOMEM, "no memory for the job %s", job->name);
+        }
+        move_slots(more, 2 * runner.capacity);
+    }
+    job->state.at = runner.len++;
+    look_at(job, NEVER);
+    return SHOAL_OK;
+}
+
+static void remove_slot(const struct job *job)
+{
+    runner.len--;
+    put_slot(job->state.at, runner.slots[runner.len]);
+    if (runner.slots != few_slots && runner.len <= FEW_JOBS / 2) {
+        move_slots(few_slots, FEW_JOBS);
+    }
+}
+
 /* --- the schedule; these need the mutex ------------------------------------------------------- */
 
 static uint64_t next_run_ns(const struct job *job)
@@ -100,7 +177,11 @@ static bool is_busy(const struct job *job)
 static void schedule(struct job *job, uint64_t due_ns)
 {
     job->state.due_ns = min_u64(job->state.due_ns, due_ns);
-    if (job->state.is_started && next_run_ns(job) < runner.planned_ns) {
+    if (!job->state.is_started || job->state.is_running) {
+        return; /* The end of a run schedules the next one. */
+    }
+    look_at(job, next_run_ns(job));
+    if (next_run_ns(job) < runner.planned_ns) {
         cond_signal(&runner.sooner);
     }
 }
@@ -108,15 +189,15 @@ static void schedule(struct job *job, uint64_t due_ns)
 /* Returns the job that has been due for the longest time, or NULL. */
 static struct job *find_due(void)
 {
-    struct job *found = NULL;
-    uint64_t found_ns = now_ns() + 1;
-    for (struct job *job = runner.jobs; job != NULL; job = job->state.next) {
-        if (next_run_ns(job) < found_ns) {
-            found = job;
-            found_ns = next_run_ns(job);
+    const uint64_t now = now_ns();
+    while (runner.len > 0 && runner.slots[0].look_ns <= now) {
+        struct job *job = runner.slots[0].job;
+        if (next_run_ns(job) <= now) {
+            return job;
         }
+        look_at(job, next_run_ns(job));
     }
-    return found;
+    return NULL;
 }
 
 static void begin_run(struct job *job)
@@ -125,6 +206,8 @@ static void begin_run(struct job *job)
     job->state.is_running = true;
     job->state.begun_ns = now_ns();
     job->state.due_ns = NEVER;
+    /* Planning for the next period saves a wake-up of the timer at the end of the run. */
+    look_at(job, job->every_ms > 0 ? add_ms(job->state.begun_ns, job->every_ms) : NEVER);
 }
 
 /* Returns when the period or the back-off asks for the run after the one that ends now. */
@@ -206,7 +289,7 @@ static struct job *await_job(struct job_worker *w)
     w->below = runner.idle;
     runner.idle = w;
     const uint64_t until_ns = add_ms(now_ns(), IDLE_MS);
-    while (w->job == NULL && runner.jobs != NULL && wait_until(&w->woken, until_ns)) {
+    while (w->job == NULL && runner.len > 0 && wait_until(&w->woken, until_ns)) {
     }
     for (struct job_worker **at = &runner.idle; w->job == NULL && *at != NULL; at = &(*at)->below) {
         if (*at == w) {
@@ -272,22 +355,14 @@ static uint64_t dispatch_due(void)
             return add_ms(now_ns(), NO_THREAD_MS);
         }
     }
-    const uint64_t now = now_ns();
-    uint64_t next_ns = NEVER;
-    for (const struct job *job = runner.jobs; job != NULL; job = job->state.next) {
-        /* Planning for the next period of a running job saves a wake-up at the end of its run. */
-        const uint64_t period_ns = add_ms(job->state.begun_ns, job->every_ms);
-        const bool is_expected = job->state.is_running && period_ns > now;
-        next_ns = min_u64(next_ns, is_expected ? period_ns : next_run_ns(job));
-    }
-    return next_ns;
+    return runner.slots[0].look_ns;
 }
 
 static void keep_time(void *unused)
 {
     (void)unused;
     mutex_lock(&runner.mutex);
-    while (runner.jobs != NULL) {
+    while (runner.len > 0) {
         runner.planned_ns = dispatch_due();
         (void)wait_until(&runner.sooner, runner.planned_ns);
     }
@@ -303,14 +378,13 @@ static enum shoal_err enlist(struct job *job, struct errbuf *why)
     SCOPED_LOCK(runner_mutex());
     struct job_state *s = &job->state;
     assert(job->name != NULL && job->run != NULL && !s->is_started);
-    s->next = runner.jobs;
+    TRY(add_slot(job, why));
     s->due_ns = NEVER;
     s->failures = 0;
     s->is_started = true;
     atomic_store(&s->is_cancelled, false);
     err_clear(&s->error);
     cond_init(&s->changed);
-    runner.jobs = job;
     cond_broadcast(&runner.shrunk);
     if (!runner.timer.started) {
         TRY(thread_start(&runner.timer, "job-timer", keep_time, NULL, why));
@@ -349,7 +423,7 @@ static struct thread end_threads(void)
     for (struct job_worker *w = runner.idle; w != NULL; w = w->below) {
         cond_signal(&w->woken);
     }
-    while (runner.jobs == NULL && runner.threads_len > 0) {
+    while (runner.len == 0 && runner.threads_len > 0) {
         cond_wait(&runner.shrunk, &runner.mutex);
     }
     const struct thread last = runner.ended;
@@ -366,17 +440,13 @@ void job_stop(struct job *job)
         mutex_unlock(&runner.mutex);
         return;
     }
-    struct job **at = &runner.jobs;
     while (job->state.is_running) {
         cond_wait(&job->state.changed, &runner.mutex);
     }
-    while (*at != job) {
-        at = &(*at)->state.next;
-    }
-    *at = job->state.next;
+    remove_slot(job);
     job->state.is_started = false;
     cond_release(&job->state.changed);
-    struct thread last = runner.jobs == NULL ? end_threads() : (struct thread){ .started = false };
+    struct thread last = runner.len == 0 ? end_threads() : (struct thread){ .started = false };
     mutex_unlock(&runner.mutex);
     thread_join(&last);
     if (job->state.failures > 0) {
@@ -454,8 +524,11 @@ enum shoal_err job_wait(struct job *job, struct errbuf *why)
 void job_group_wake(struct job_group *group)
 {
     SCOPED_LOCK(runner_mutex());
-    for (struct job *job = runner.jobs; job != NULL; job = job->state.next) {
-        if (job->group == group && job->follows_catalog) {
+    /* A job that becomes due only moves towards the root, past jobs that the loop has seen. A
+     * cancelled one would move the other way. */
+    for (size_t i = 0; i < runner.len; i++) {
+        struct job *job = runner.slots[i].job;
+        if (job->group == group && job->follows_catalog && !job_is_cancelled(job)) {
             schedule(job, now_ns());
         }
     }
@@ -465,7 +538,8 @@ void job_group_cancel(struct job_group *group)
 {
     SCOPED_LOCK(runner_mutex());
     atomic_store(&group->is_cancelled, true);
-    for (struct job *job = runner.jobs; job != NULL; job = job->state.next) {
+    for (size_t i = 0; i < runner.len; i++) {
+        struct job *job = runner.slots[i].job;
         if (job->group == group) {
             cond_broadcast(&job->state.changed);
         }

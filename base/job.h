@@ -41,7 +41,7 @@ struct job_group {
 
 /* Private to the runner. */
 struct job_state {
-    struct job *next;
+    size_t at;            /* its place in the heap */
     struct thread thread; /* for a new thread to learn its handle */
     struct cond changed;
     uint64_t due_ns, begun_ns;
@@ -76,7 +76,7 @@ struct job {
 #define JOB_WHEN_WOKEN UINT64_MAX
 
 /* Without first_ms, the first run is certain after success, however soon the job is stopped. A
- * stopped job may be started again. Errors are those of thread_start. */
+ * stopped job may be started again. SHOAL_ENOMEM, and the errors of thread_start. */
 SHOAL_MUST_CHECK enum shoal_err job_start(struct job *job, struct errbuf *why);
 /* No further run begins, and job_pause returns. Never blocks; a run may cancel its own job. */
 void job_cancel(struct job *job);

@@ -290,6 +290,62 @@ static void test_each_makes_its_calls_together_or_alone_without_memory(void **st
     }
 }
 
+static void test_among_many_jobs_just_the_due_ones_run(void **state)
+{
+    (void)state;
+    enum { LEN = 1500 };
+    const size_t live = mem_live();
+    struct job_group group = { .report = NULL };
+    struct probe *all = mem_calloc(LEN, sizeof(*all));
+    assert_non_null(all);
+    for (size_t i = 0; i < LEN; i++) {
+        all[i].job = (struct job){ .first_ms = HOUR_MS + (i * 7919 % LEN),
+                                   .group = &group,
+                                   .follows_catalog = i % 3 == 0 };
+        start(&all[i]);
+    }
+    for (size_t i = 0; i < LEN; i += 5) {
+        (i % 2 == 0 ? job_stop : job_cancel)(&all[i].job);
+    }
+    job_group_wake(&group);
+    for (size_t i = 1; i < LEN; i += 3) {
+        job_wake_in(&all[i].job, i % 20);
+    }
+    for (size_t i = 0; i < LEN; i++) {
+        until(all[i].runs == (i % 5 != 0 && i % 3 != 2));
+    }
+    for (size_t i = 0; i < LEN; i++) {
+        job_stop(&all[i].job);
+        assert_int_equal(all[i].runs, i % 5 != 0 && i % 3 != 2);
+    }
+    mem_free(all);
+    assert_int_equal(mem_live(), live);
+}
+
+static void test_a_job_without_room_does_not_start(void **state)
+{
+    (void)state;
+    enum { LEN = 1500 };
+    struct job *all = mem_calloc(LEN, sizeof(*all));
+    enum shoal_err rc = SHOAL_OK;
+    size_t len = 0;
+    assert_non_null(all);
+    for (; rc == SHOAL_OK && len < LEN; len++) {
+        all[len] = (struct job){ .name = "many", .run = run_probe, .first_ms = JOB_WHEN_WOKEN };
+        if (len == 1) { /* The timer has its thread. */
+            test_heap_fail_at(0);
+        }
+        rc = job_start(&all[len], NULL);
+    }
+    test_heap_fail_never();
+    assert_int_equal(rc, SHOAL_ENOMEM);
+    assert_int_equal(job_start(&all[len - 1], NULL), SHOAL_OK);
+    for (size_t i = 0; i < len; i++) {
+        job_stop(&all[i]);
+    }
+    mem_free(all);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -303,6 +359,8 @@ int main(void)
         cmocka_unit_test(test_a_group_wakes_and_cancels_only_its_own_jobs),
         cmocka_unit_test(test_a_low_priority_stays_with_its_job),
         cmocka_unit_test(test_each_makes_its_calls_together_or_alone_without_memory),
+        cmocka_unit_test(test_among_many_jobs_just_the_due_ones_run),
+        cmocka_unit_test(test_a_job_without_room_does_not_start),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
