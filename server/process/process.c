@@ -38,14 +38,13 @@
 #include "server/limits/lease_client.h"
 #include "server/limits/quota_client.h"
 #include "server/module.h"
-#include "server/node/node_use.h"
 #include "server/process/child.h"
 #include "server/process/exposure.h"
+#include "server/process/idle.h"
 #include "server/process/own_zone.h"
 #include "server/process/peer_setup.h"
 #include "server/process/process_private.h"
 #include "server/process/supervisor.h"
-#include "server/service/service.h"
 #include "wire/activation.h"
 #include "wire/streams.h"
 
@@ -82,21 +81,6 @@ static enum shoal_err open_common(struct process *p, struct errbuf *why)
 
 SCOPE_POINTER(struct process, process_close);
 
-/* Takes the sockets that let an idle server end. It works as activation_take, and refuses options
- * with which they cannot be served. *out is the caller's also then. */
-static enum shoal_err take_sockets(const struct options *o, const struct clock *clock,
-                                   struct activation **out, struct errbuf *why)
-{
-    const enum shoal_err rc = activation_take(clock, out, why);
-    if (*out != NULL && (o->http == NULL || (o->roles & ROLE_GATEWAY) == 0)) {
-        return err_set(why, SHOAL_EINVAL, "socket activation needs the role gateway, and --http");
-    }
-    if (activation_socket(*out, ACTIVATION_NNG) != NULL && o->tls_ca != NULL && !o->grpc) {
-        return err_set(why, SHOAL_EINVAL, "socket activation with --tls-ca needs --grpc");
-    }
-    return rc;
-}
-
 enum shoal_err process_open(const struct options *options, const char *program,
                             const struct clock *clock, struct process **out, struct errbuf *why)
 {
@@ -105,7 +89,7 @@ enum shoal_err process_open(const struct options *options, const char *program,
     TRY_ALLOC(p);
     p->options = options;
     p->clock = clock;
-    TRY(take_sockets(options, clock, &p->activation, why));
+    TRY(idle_take_sockets(options, clock, &p->activation, why));
     TRY(open_common(p, why));
     TRY(options->roles == MODEL_WORKER ? server_module.open(p, why)
                                        : process__open_server(p, program, why));
@@ -131,23 +115,9 @@ void process_accept(struct process *p)
     activation_start(p->activation);
 }
 
-static bool is_alone(struct engine *engine)
-{
-    struct catalog_map *m = directory_map(engine_directory(engine));
-    const bool has_one = m->nodes_len == 1;
-    catalog_map_unref(m);
-    return has_one && engine_node(engine) != NULL;
-}
-
-/* Tells whether a call, a snapshot, a backup, a build, the work of a source or a download is under
- * way, or a shard was used within `idle_ms`. A member of a cluster always has work, since others
- * count on it. */
 static bool has_work(struct process *p, uint64_t idle_ms)
 {
-    struct service *s = p->service;
-    return s == NULL || !is_alone(p->engine) || atomic_load(&s->running) > 0 ||
-           snapshots_are_busy(s->config.snapshots) || backups_are_busy(s->config.backups) ||
-           node_is_busy(engine_node(p->engine), idle_ms) ||
+    return idle_has_work(p->engine, p->service, idle_ms) ||
            (server_module.is_busy != NULL && server_module.is_busy(p));
 }
 

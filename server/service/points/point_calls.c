@@ -1,13 +1,9 @@
 #include "server/service/points/point_calls.h"
 
-#include "base/json/json_read.h"
-#include "base/scan.h"
 #include "base/scope.h"
-#include "query/access_rules.h"
-#include "query/readers.h"
-#include "server/documents/payload.h"
 #include "server/module.h"
 #include "server/service/points/points.h"
+#include "server/service/points/shown_readers.h"
 
 enum shoal_err points_admit_queries(struct call *call, struct query_node *const *roots, size_t len,
                                     const struct text_vector *texts)
@@ -51,58 +47,6 @@ enum shoal_err points_update(struct call *call, const struct collection *c, stru
     return rc == SHOAL_OK ? points_write(call, c, op, 0, out) : rc;
 }
 
-/* Shown readers: a point that is read by id or by scrolling shows its document's rule
- * (query/access_rules.h) as `_readers`, or in `_rule_readers` beside another list. So an export, or
- * a client that copies points to another collection, leaves them closed (query/readers.h). */
-
-/* A point stays as it is if no rule closes it. */
-static enum shoal_err add_readers(const struct access_rules *rules, struct arena *arena,
-                                  struct slice *payload)
-{
-    SCOPED(json_free) struct json_doc *doc = NULL;
-    struct slice tenant = { 0 };
-    struct slice document;
-    struct json_value v;
-    TRY(json_parse(*payload, &doc, NULL));
-    if (!json_get_string(json_root(doc), PAYLOAD_DOCUMENT, &document)) {
-        return SHOAL_OK;
-    }
-    if (json_get(json_root(doc), READERS_TENANT, &v) && json_kind(v) == JSON_STRING) {
-        TRY(json_keep(&(struct json_reader){ .arena = arena }, v, &tenant));
-    }
-    const struct slice object = line_trim(*payload);
-    SCOPED(buf_release) struct buf text = buf_make(arena->max);
-    size_t lists = json_get(json_root(doc), READERS_MEMBER, &v) ? 1 : 0;
-    for (size_t i = 0; i < rules->len; i++) {
-        static const char *const before[] = { ",\"" READERS_MEMBER "\":",
-                                              ",\"" READERS_OF_RULES "\":[", "," };
-        const struct access_rules one = { .entries = &rules->entries[i], .len = 1 };
-        const struct slice list = access_rules_readers(&one, tenant, document);
-        if (list.len > 0) {
-            (void)buf_append(&text, object.data, text.len == 0 ? object.len - 1 : 0);
-            (void)buf_append_str(&text, before[lists < 2 ? lists++ : 2]);
-            (void)buf_append_slice(&text, slice_is(list, "[]") ? SLICE_LIT(READERS_NOBODY) : list);
-        }
-    }
-    if (text.len == 0) {
-        return text.failed;
-    }
-    (void)buf_append_str(&text, lists > 1 ? "]}" : "}");
-    return buf_keep(&text, arena, payload);
-}
-
-/* Replaces payloads by longer ones in the arena. SHOAL_ENOMEM, SHOAL_ETOOBIG. */
-static enum shoal_err show_readers(const struct collection *c, struct arena *arena,
-                                   struct query_records *points)
-{
-    for (size_t i = 0; c->access_rules != NULL && i < points->len; i++) {
-        if (points->records[i].payload.len > 0) {
-            TRY(add_readers(c->access_rules, arena, &points->records[i].payload));
-        }
-    }
-    return SHOAL_OK;
-}
-
 enum shoal_err points_retrieve(struct call *call, const struct collection *c,
                                const struct point_id *ids, size_t len, struct shard_fetch what,
                                struct points_page *out)
@@ -111,7 +55,7 @@ enum shoal_err points_retrieve(struct call *call, const struct collection *c,
     *out = (struct points_page){ .orders = NULL };
     TRY(strict_hold_read(call_strict(call), &read));
     TRY(query_fetch(c, &call->ctx, ids, len, &what, &out->list, &call->why));
-    return show_readers(c, call->arena, &out->list);
+    return shown_readers_add(c, call->arena, &out->list);
 }
 
 enum shoal_err points_scroll(struct call *call, const struct collection *c,
@@ -133,5 +77,5 @@ enum shoal_err points_scroll(struct call *call, const struct collection *c,
         *out = (struct points_page){ .list = { .records = page.records, .len = page.len },
                                      .orders = page.values };
     }
-    return show_readers(c, call->arena, &out->list);
+    return shown_readers_add(c, call->arena, &out->list);
 }
