@@ -2,15 +2,15 @@
  *
  * An object that is small is one block. In a larger one the small members come first, together;
  * each large one follows under its name as a heading. The elements of an array are records of their
- * own, or the rows of a table if all are flat.
+ * own, or the rows of a table if all are flat (json_table.h).
  *
  * A value longer than PARSE_BYTES_MAX is taken apart without being parsed, so that memory does not
  * grow with the file. What is no JSON, such as settings with comments, keeps its lines. */
 #include "base/json/json.h"
 #include "base/buf.h"
 #include "base/scan.h"
+#include "extract/data/json_table.h"
 #include "extract/kind.h"
-#include "extract/markup.h"
 
 #include <inttypes.h>
 
@@ -22,111 +22,6 @@
 #define HEADINGS_MAX 6
 #define PATH_BYTES_MAX (64u << 10)
 #define DEPTH_MAX 16
-
-/* A list of flat records becomes a table, with a column for each key.
- *
- * The caller goes through the records twice, so that memory does not grow with the list: first
- * to learn the columns, and then to write the rows. */
-
-#define JSON_TABLE_COLUMNS_MAX 128
-#define JSON_TABLE_KEY_BYTES 128
-#define JSON_TABLE_TEXT_BYTES 1000 /* A record with a longer text is a document, and no row. */
-
-/* It has no records when its three counts are zero. */
-struct json_columns {
-    char keys[JSON_TABLE_COLUMNS_MAX][JSON_TABLE_KEY_BYTES];
-    size_t columns, rows, cells;
-};
-
-#define LITERAL_BYTES 32 /* of a number or a boolean */
-
-/* Returns t->columns for a new key. Most records have their keys in one order. */
-static size_t find_column(const struct json_columns *t, struct slice key, size_t likely)
-{
-    size_t column = likely < t->columns && slice_is(key, t->keys[likely]) ? likely : 0;
-    while (column < t->columns && !slice_is(key, t->keys[column])) {
-        column++;
-    }
-    return column;
-}
-
-/* False: the value is no flat record, and so the list is no table. */
-static bool learn_columns(struct json_columns *t, struct json_value record)
-{
-    bool is_taken[JSON_TABLE_COLUMNS_MAX] = { false };
-    struct slice key;
-    struct slice text;
-    struct json_value v;
-    struct json_iter it = json_iter(record);
-    for (size_t column = 0; json_next(&it, &key, &v); column++) {
-        column = find_column(t, key, column);
-        if (column == JSON_TABLE_COLUMNS_MAX || is_taken[column] || json_depth(v) > 0 ||
-            (json_string(v, &text) && text.len > JSON_TABLE_TEXT_BYTES)) {
-            return false;
-        }
-        (void)slice_put(t->keys[column], JSON_TABLE_KEY_BYTES, 0, key);
-        if (!slice_is(key, t->keys[column])) {
-            return false;
-        }
-        is_taken[column] = true;
-        t->columns += column == t->columns;
-        t->cells++;
-    }
-    t->rows++;
-    return json_kind(record) == JSON_OBJECT;
-}
-
-/* Returns whether the records have enough in common to be a table. */
-static bool is_full_table(const struct json_columns *t)
-{
-    return t->rows > 1 && t->columns > 1 && 3 * t->cells >= t->rows * t->columns;
-}
-
-/* Writes the head. The caller ends the table. */
-static void open_table(const struct json_columns *t, struct slice name, struct markup *out)
-{
-    struct input_cell cells[JSON_TABLE_COLUMNS_MAX];
-    for (size_t i = 0; i < t->columns; i++) {
-        cells[i] = (struct input_cell){ .text = slice_from_str(t->keys[i]) };
-    }
-    markup_table_open(out, &(struct input_table){ .name = name });
-    markup_table_row(out,
-                     &(struct input_row){ .cells = cells, .len = t->columns, .is_head = true });
-}
-
-/* Writes a record that was learnt. */
-static void put_row(const struct json_columns *t, struct json_value record, struct markup *out)
-{
-    struct input_cell cells[JSON_TABLE_COLUMNS_MAX];
-    struct buf literals; /* It never moves, since cells point into it. */
-    struct slice key;
-    struct json_value v;
-    struct json_iter it = json_iter(record);
-    memset(cells, 0, t->columns * sizeof(*cells));
-    buf_init(&literals, (t->columns + 1) * LITERAL_BYTES);
-    buf_reserve(&literals, literals.max);
-    for (size_t column = 0; json_next(&it, &key, &v); column++) {
-        column = find_column(t, key, column);
-        assert(column < t->columns);
-        struct input_cell *cell = &cells[column];
-        const size_t begin = literals.len;
-        if (json_string(v, &cell->text) || json_kind(v) == JSON_NULL) {
-            continue;
-        }
-        json_print(v, &literals);
-        cell->text = buf_part(&literals, begin, literals.len - begin);
-        if (json_kind(v) == JSON_BOOL) {
-            cell->type = CELL_BOOLEAN;
-            cell->value = slice_from_str(slice_is(cell->text, "true") ? "1" : "0");
-        } else { /* So 1.234 is never a thousand. */
-            cell->type = CELL_NUMBER;
-            cell->value = cell->text;
-        }
-    }
-    markup_fail(out, literals.failed);
-    markup_table_row(out, &(struct input_row){ .cells = cells, .len = t->columns });
-    buf_release(&literals);
-}
 
 struct json_parts {
     struct markup *out;
@@ -172,9 +67,9 @@ static bool is_table(struct json_columns *t, struct json_value v)
     bool is_flat = json_kind(v) == JSON_ARRAY;
     t->columns = t->rows = t->cells = 0;
     for (struct json_iter it = json_iter(v); is_flat && json_next(&it, NULL, &element);) {
-        is_flat = learn_columns(t, element);
+        is_flat = json_table__learn(t, element);
     }
-    return is_flat && is_full_table(t);
+    return is_flat && json_table__is_full(t);
 }
 
 /* Takes the value's leaves and bytes off what is left for a block. False when there is not enough.
@@ -339,9 +234,9 @@ static void put_value(struct json_parts *w, struct json_value v, struct slice na
         level++;
     }
     if (is_table(&w->table, v)) {
-        open_table(&w->table, name, w->out);
+        json_table__open(&w->table, name, w->out);
         while (json_next(&it, NULL, &element)) {
-            put_row(&w->table, element, w->out);
+            json_table__row(&w->table, element, w->out);
         }
         markup_table_end(w->out);
     } else if (is_small(v) && json_kind(v) != JSON_OBJECT) {
@@ -430,11 +325,11 @@ static bool pass_records(struct json_parts *w, struct slice text, struct text_li
             continue;
         }
         is_flat = l.line.len <= PARSE_BYTES_MAX && json_parse(l.line, &doc, NULL) == SHOAL_OK &&
-                  (place != NULL || learn_columns(&w->table, json_root(doc)));
+                  (place != NULL || json_table__learn(&w->table, json_root(doc)));
         if (is_flat && place != NULL) {
             go_to(place, l.line.data);
             markup_line(w->out, place->number);
-            put_row(&w->table, json_root(doc), w->out);
+            json_table__row(&w->table, json_root(doc), w->out);
         }
         json_free(doc);
     }
@@ -445,11 +340,11 @@ static bool put_table(struct json_parts *w, struct slice text, struct slice name
                       struct text_lines *place)
 {
     w->table.columns = w->table.rows = w->table.cells = 0;
-    if (!pass_records(w, text, NULL) || !is_full_table(&w->table)) {
+    if (!pass_records(w, text, NULL) || !json_table__is_full(&w->table)) {
         return false;
     }
     markup_line(w->out, place->number);
-    open_table(&w->table, name, w->out);
+    json_table__open(&w->table, name, w->out);
     markup_fail(w->out, pass_records(w, text, place) ? SHOAL_OK : SHOAL_ENOMEM);
     markup_table_end(w->out);
     return true;

@@ -1,0 +1,16 @@
+/* A chapter of a book, which is XHTML, as HTML.
+ *
+ * XHTML closes empty elements in themselves: <a id="x"/>, <title/>. HTML does not know that, and
+ * would take all behind it for their content.
+ *
+ * Private to kind_epub*.c. Pure. */
+#ifndef SHOAL_EXTRACT_MARKUP_EPUB_PAGE_H
+#define SHOAL_EXTRACT_MARKUP_EPUB_PAGE_H
+
+#include "base/buf.h"
+#include "base/slice.h"
+
+/* Appends what stands in the page's body. */
+void epub_page__append(struct slice page, struct buf *out);
+
+#endif
