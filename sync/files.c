@@ -3,10 +3,7 @@
 #include "base/disk.h"
 #include "base/hash.h"
 
-#include <errno.h>
 #include <fcntl.h>
-#include <sys/stat.h>
-#include <unistd.h>
 
 /* A file is read before it is stored, and the clocks of two machines differ. */
 #define STORED_SLACK_S 60
@@ -43,36 +40,4 @@ bool files_is_unmounted(const char *folder, int64_t stored_s)
                            st.stx_mtime.tv_nsec == st.stx_btime.tv_nsec;
     return (is_unused || st.stx_ctime.tv_sec + STORED_SLACK_S < stored_s) &&
            disk->list_dir(disk->arg, folder, on_any_name, &is_empty, NULL) == SHOAL_OK && is_empty;
-}
-
-static enum shoal_err read_all(int fd, struct buf *out, struct errbuf *why)
-{
-    struct stat st;
-    if (fstat(fd, &st) != 0) {
-        return err_errno(why, errno, "cannot read it");
-    }
-    const size_t size = S_ISREG(st.st_mode) ? (size_t)st.st_size : 0;
-    const enum shoal_err rc = buf_reserve(out, size);
-    for (ssize_t len = 1; rc == SHOAL_OK && len > 0 && out->len < size; out->len += (size_t)len) {
-        len = read(fd, out->data + out->len, size - out->len);
-        if (len < 0) {
-            return err_errno(why, errno, "cannot read it");
-        }
-    }
-    return rc;
-}
-
-enum shoal_err regular_file_read(const char *path, struct buf *out, struct errbuf *why)
-{
-    struct stat st;
-    if (stat(path, &st) != 0 || !S_ISREG(st.st_mode) || st.st_size == 0) {
-        return SHOAL_OK;
-    }
-    const int fd = open(path, O_RDONLY | O_CLOEXEC | O_NOCTTY | O_NONBLOCK);
-    if (fd < 0) {
-        return err_errno(why, errno, "cannot read it");
-    }
-    const enum shoal_err rc = read_all(fd, out, why);
-    (void)close(fd);
-    return rc;
 }

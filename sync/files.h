@@ -4,7 +4,6 @@
 #ifndef SHOAL_SYNC_FILES_H
 #define SHOAL_SYNC_FILES_H
 
-#include "base/buf.h"
 #include "base/err.h"
 
 #include <stdatomic.h>
@@ -61,13 +60,5 @@ uint64_t files_version(const struct stat *st);
 /* Tells whether a folder is empty, but not because the files that were stored from it at this time
  * were deleted: it has never held anything, or has not changed since before then. */
 bool files_is_unmounted(const char *folder, int64_t stored_s);
-
-/* Reads a file that anybody may have put into a folder, such as an ignore file. A pipe or a
- * device in its place must not block the reader.
- *
- * Fills the empty `out`, whose maximum bounds the file. A file that is missing or not regular
- * has no bytes. SHOAL_ETOOBIG, SHOAL_ENOMEM, and the errors of reading. */
-SHOAL_MUST_CHECK enum shoal_err regular_file_read(const char *path, struct buf *out,
-                                                  struct errbuf *why);
 
 #endif

@@ -4,7 +4,7 @@
 #include "base/order.h"
 #include "base/scan.h"
 #include "base/scope.h"
-#include "sync/files.h"
+#include "sync/regular_file.h"
 
 #include <limits.h>
 #include <stdio.h>

@@ -4,6 +4,7 @@
 #include "base/scan.h"
 #include "sync/files.h"
 #include "sync/git_index.h"
+#include "sync/regular_file.h"
 
 #include <limits.h>
 #include <stdio.h>

@@ -1,8 +1,8 @@
 /* Indexes that the git program writes, in each of its formats, are held against `git ls-files`. */
 #include "base/disk.h"
 #include "base/scan.h"
-#include "sync/files.h"
 #include "sync/git_index.h"
+#include "sync/regular_file.h"
 #include "tests/support/dir.h"
 
 #include <setjmp.h>
