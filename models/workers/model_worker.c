@@ -13,13 +13,12 @@
 #include "models/workers/model_transfer.h"
 #include "models/workers/model_worker_calls.h"
 #include "models/workers/model_worker_generate.h"
+#include "models/workers/model_worker_orders.h"
 #include "models/workers/worker_gateways.h"
 #include "models/workers/worker_peers.h"
 #include "server/catalog/cluster_version.h"
 #include "slm/embedder.h"
 #include "wire/streams.h"
-
-#include <string.h>
 
 /* So many calls run, and so many wait, at once. A call blocks its thread. Generations are opened by
  * as many other threads, since they may wait a long time for their model to load. */
@@ -28,15 +27,6 @@
 #define REGISTER_MS 1000
 #define DEFAULT_TIMEOUT_MS 60000
 #define ARENA_MAX ((size_t)2 * WIRE_MESSAGE_MAX) /* A request's texts are copied into it. */
-/* Gateways of every version have room for so many models in the first list of a registration. */
-
-struct worker_orders {
-    struct copy_order order; /* the last one that was taken */
-    struct job job;
-    bool is_running; /* The job is started, and its result has not been taken. */
-    enum shoal_err rc;
-    struct errbuf why;
-};
 
 struct model_worker {
     const struct clock *clock;
@@ -50,9 +40,6 @@ struct model_worker {
     struct lent_parts *lent;
     bool has_authenticated_links;
     const char *labels;
-    const struct trusted_keys *keys;
-    bool has_store;
-    char store[DISK_PATH_MAX];
     struct model_cache *cache;
     struct worker_orders orders;
     uint64_t changes_told; /* of the cache */
@@ -271,110 +258,6 @@ static void on_request(void *arg, struct transport_exchange *x, struct slice mes
     }
 }
 
-/* --- orders ----------------------------------------------------------------------------------- */
-
-/* A worker's orders: it fetches and loads the models that its gateway's scheduler places on it
- * (worker_facts.h). One order runs at a time, as a job of its own.
- *
- * Threads: one at a time, which registers the worker. */
-
-/* A model waits so long for the answers of the one that it replaces. */
-#define LOAD_WAIT_NS UINT64_C(600000000000)
-
-static enum shoal_err load(const struct model_worker *r, struct errbuf *why)
-{
-    const struct copy_order *order = &r->orders.order;
-    struct model_handle handle;
-    for (size_t i = 0; i < order->victims_len; i++) {
-        model_cache_dismiss(r->cache, slice_from_str(order->victims[i]));
-    }
-    TRY(model_cache_acquire(r->cache, order->kind, slice_from_str(order->model),
-                            clock_mono_ns(r->clock) + LOAD_WAIT_NS, &handle, why));
-    model_cache_release(r->cache, &handle);
-    return SHOAL_OK;
-}
-
-/* Blocks until the model is in the store that the cache follows. */
-static enum shoal_err fetch(const struct model_worker *r, struct errbuf *why)
-{
-    const struct model_transfer_config config = {
-        .peers = r->peers, .name = r->orders.order.model, .dir = r->store, .keys = r->keys
-    };
-    struct listed_model file;
-    return r->has_store ? model_transfer_fetch(&config, &file, why)
-                        : err_set(why, SHOAL_EUNSUPPORTED, "this generator fetches no models");
-}
-
-static enum shoal_err run_order(void *arg, struct errbuf *why)
-{
-    const struct model_worker *r = arg;
-    const struct copy_order *order = &r->orders.order;
-    log_info("the scheduler places a model here", LOG_STR("model", order->model),
-             LOG_STR("step", order->is_fetch ? "fetch" : "load"));
-    const enum shoal_err rc = order->is_fetch ? fetch(r, why) : load(r, why);
-    if (rc != SHOAL_OK && rc != SHOAL_ECANCELED) {
-        log_warn("a model cannot be placed here", LOG_STR("model", order->model), LOG_ERR(rc, why));
-    }
-    return rc;
-}
-
-/* Takes the reply to a registration. */
-static void worker_orders_take(struct model_worker *r, const struct worker_instructions *reply)
-{
-    struct worker_orders *orders = &r->orders;
-    for (size_t i = 0; i < reply->keep_len; i++) {
-        model_cache_touch(r->cache, slice_from_str(reply->keep[i]));
-    }
-    if (orders->is_running || reply->order.id == 0 || reply->order.id == orders->order.id) {
-        return;
-    }
-    orders->order = reply->order;
-    orders->job = (struct job){ .name = "order", .run = run_order, .arg = r };
-    err_clear(&orders->why);
-    orders->rc = job_start(&orders->job, &orders->why);
-    orders->is_running = orders->rc == SHOAL_OK;
-}
-
-/* Returns whether an order has ended that worker_orders_tell has not told yet. */
-static bool worker_orders_have_news(struct worker_orders *orders)
-{
-    return orders->is_running && !job_is_busy(&orders->job);
-}
-
-/* Waits for the order under way. Stop the cache and the fetching first. */
-static void worker_orders_release(struct worker_orders *orders)
-{
-    if (orders->is_running) {
-        orders->rc = job_wait(&orders->job, &orders->why);
-        job_stop(&orders->job);
-    }
-    orders->is_running = false;
-}
-
-/* Sets the facts about orders. Call it before the cache is listed for the same registration. */
-static void worker_orders_tell(struct model_worker *r, struct worker_facts *facts)
-{
-    struct worker_orders *orders = &r->orders;
-    if (worker_orders_have_news(orders)) {
-        worker_orders_release(orders);
-        (void)model_cache_follow_store(r->cache);
-    }
-    facts->can_fetch = r->has_store;
-    facts->order = orders->order.id;
-    if (orders->is_running) {
-        facts->order_state = ORDER_UNDER_WAY;
-    } else if (orders->rc == SHOAL_OK) {
-        facts->order_state = ORDER_DONE;
-    } else {
-        facts->order_state = ORDER_FAILED;
-        struct errbuf trouble = { 0 };
-        (void)err_set(&trouble, orders->rc, "%s: %s", orders->order.model,
-                      err_why(&orders->why, orders->rc));
-        memcpy(facts->order_trouble, trouble.text, sizeof(facts->order_trouble));
-        memcpy(facts->failed_model, orders->order.model, sizeof(facts->failed_model));
-    }
-}
-
 /* --- registration --------------------------------------------------------------------------- */
 
 /* A text that does not fit is left empty, which the gateway refuses for a name or an address. */
@@ -393,7 +276,7 @@ static void describe(struct model_worker *r, struct worker_registration *out)
     out->facts = (struct worker_facts){ .memory_bytes = model_cache_memory_bytes(r->cache),
                                         .used_bytes = model_cache_used_bytes(r->cache) };
     (void)slice_put(out->facts.labels, sizeof(out->facts.labels), 0, slice_from_str(r->labels));
-    worker_orders_tell(r, &out->facts);
+    worker_orders_tell(&r->orders, &out->facts);
     r->changes_told = model_cache_changes(r->cache);
     const size_t len = model_cache_list(r->cache, out->models);
     for (size_t i = 0; i < len; i++) {
@@ -441,7 +324,7 @@ static enum shoal_err register_at(struct model_worker *r, size_t at, struct errb
     if (r->advertise != NULL || strncmp(model_worker_url(r), "ipc://", strlen("ipc://")) != 0) {
         worker_gateways_learn(&r->gateways, &reply, r->listener->transport->zone);
     }
-    worker_orders_take(r, &reply);
+    worker_orders_take(&r->orders, &reply);
     return SHOAL_OK;
 }
 
@@ -523,9 +406,12 @@ static enum shoal_err open_parts(struct model_worker *r, const struct model_work
                                             .clock = r->clock,
                                             .rand = r->rand };
     TRY(lent_parts_new(&lent, &r->lent));
-    r->has_store = config->store != NULL;
-    (void)slice_put(r->store, sizeof(r->store), 0, slice_from_str(config->store));
-    r->keys = config->keys;
+    r->orders = (struct worker_orders){ .cache = r->cache,
+                                        .clock = r->clock,
+                                        .peers = r->peers,
+                                        .keys = config->keys,
+                                        .has_store = config->store != NULL };
+    (void)slice_put(r->orders.store, sizeof(r->orders.store), 0, slice_from_str(config->store));
     TRY(streams_new(r->clock, config->rand, &r->streams, why));
     TRY(pool_new(&pool, &r->pool, why));
     TRY(pool_new(&pool, &r->openings, why));
