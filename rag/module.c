@@ -68,7 +68,6 @@ static bool has_model_in(struct call *call, struct slice zone)
 const struct server_module server_module = {
     .operations = rag_operations,
     .calls = front_models_calls,
-    .options = rag_options,
     .check_options = rag_options_check,
 
     .open = rag_process_open,

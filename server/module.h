@@ -3,7 +3,7 @@
  * A program links one definition of `server_module`. rag/module.c gives the whole product, and
  * server/no_module.c the database alone. Nothing is loaded at run time.
  *
- * The module adds rows to the tables of operations, internal calls and options, follows the life of
+ * The module adds rows to the tables of operations and internal calls, follows the life of
  * the process, and has hooks where the database's own requests touch documents or models. Its state
  * is a pointer that the process, the gateway and the NNG front carry, and never look into.
  *
@@ -36,17 +36,11 @@ struct module_rows {
 };
 #define MODULE_ROWS(array) (array), sizeof(array) / sizeof((array)[0])
 
-/* Paths that begin so answer 501. A list of these ends without a start. */
-struct absent_path {
-    const char *start, *feature;
-};
-
 /* Each member may be NULL, but for `status`, `embed` and `rerank`. */
 struct server_module {
     const struct module_rows *operations; /* of struct operation, with their routes */
-    const struct absent_path *absent;
-    const struct front_call *calls;    /* The last one has no rpc. */
-    const struct module_rows *options; /* of struct config_option */
+    const struct front_call *calls;       /* The last one has no rpc. */
+    bool is_absent; /* The paths of the RAG half answer 501, and its options have no effect. */
     enum shoal_err (*check_options)(struct options *o, struct errbuf *why);
 
     /* --- life; after a failure, `stop` and `close` follow --- */

@@ -11,71 +11,23 @@
 #include "server/catalog/source_records.h"
 #include "server/front/nng/front_calls.h"
 #include "server/module.h"
+#include "server/process/module_options.h"
 #include "server/process/options.h"
 #include "server/service/admin/erasure.h"
 #include "server/service/call.h"
 
 #include <string.h>
 
-static const struct absent_path absent[] = {
-    { "/v1/sources", "sources" },
-    { "/v1/collections/{c}/sources", "sources" },
-    { "/v1/collections/{c}/sync", "sources" },
-    { "/v1/collections/{c}/ask", "answers" },
-    { "/v1/collections/{c}", "documents" },
-    { "/v1/fleet", "models" },
-    { "/v1/models", "models" },
-    { "/v1/model-aliases", "models" },
-    { "/v1/model-checks", "models" },
-    { "/v1/prices", "models" },
-    { "/v1/rollouts", "models" },
-    { "/v1/embeddings", "embeddings" },
-    { "/v1/rerank", "reranking" },
-    { "/v2/rerank", "reranking" },
-    { "/v1/chat", "chats" },
-    { "/v1/completions", "chats" },
-    { "/v1/responses", "chats" },
-    { "/v1/files", "vector stores" },
-    { "/v1/vector_stores", "vector stores" },
-    { "/api", "Ollama's API" },
-    { "/mcp", "MCP" },
-    { NULL, NULL },
-};
-
 /* --- options ---------------------------------------------------------------------------------- */
 
 /* One configuration file serves both builds, unless it switches on what is absent. */
-#define ABSENT(name, type, text)                                                           \
-    {                                                                                      \
-        .key = (name), .kind = (type), .help = (text), .repeats = (type) == CONFIG_STRING, \
-        .section = "Only in the whole product; this build is the database alone"           \
-    }
-#define SWITCH(name) ABSENT(name, CONFIG_STRING, "Must be \"off\".")
-#define UNUSED(name) ABSENT(name, CONFIG_STRING, "Has no effect.")
-#define SWITCHES_LEN 5
-/* clang-format off */
-static const struct config_option rows[] = {
-    SWITCH("models"), SWITCH("model"), SWITCH("provider"), SWITCH("source-roots"),
-    SWITCH("converter"),
-    UNUSED("writer"),
-    UNUSED("gpu"), UNUSED("model-keys"), UNUSED("model-threads"), UNUSED("model-idle"),
-    UNUSED("model-memory"), UNUSED("model-context"), UNUSED("model-slots"), UNUSED("model-draft"),
-    UNUSED("prompt-cache"), UNUSED("labels"), UNUSED("scheduler"), UNUSED("pin"),
-    UNUSED("worker-wait"), UNUSED("document-embedder"), UNUSED("keep-responses"),
-    UNUSED("keep-uploads"), UNUSED("keep-bytes"),
-};
-/* clang-format on */
-static const struct module_rows options[] = { { "log-format", MODULE_ROWS(rows) },
-                                              { .rows = NULL } };
-
 static enum shoal_err check_options(struct options *o, struct errbuf *why)
 {
-    for (size_t i = 0; i < SWITCHES_LEN; i++) {
-        const char *value = config_string(o->config, rows[i].key);
+    for (const char *const *key = module_switches; *key != NULL; key++) {
+        const char *value = config_string(o->config, *key);
         if (value != NULL && strcmp(value, "off") != 0) {
             return err_set(why, SHOAL_EINVAL,
-                           "--%s needs the whole product; this build is the database alone",
-                           rows[i].key);
+                           "--%s needs the whole product; this build is the database alone", *key);
         }
     }
     if (o->roles == MODEL_WORKER) {
@@ -227,9 +179,8 @@ static const struct json_key status_keys[] = {
 
 const struct server_module server_module = {
     .operations = operations,
-    .absent = absent,
     .calls = calls,
-    .options = options,
+    .is_absent = true,
     .check_options = check_options,
     .before_work = before_work,
     .check_collection = check_collection,

@@ -10,15 +10,24 @@
 
 #include <stdio.h>
 
-extern const struct cli_command cli_cluster_command, cli_collection_command, cli_export_command,
-    cli_import_command, cli_key_command, cli_limits_command, cli_snapshot_command,
-    cli_status_command, cli_tenant_command;
+/* All commands, in the order of `shoal help`. Each is the struct cli_NAME_command. The core has the
+ * BOTH, with its own forms of search and erase, and only knows the names of the WHOLE. */
+/* clang-format off */
+#define CLI_COMMANDS(BOTH, WHOLE)                                                             \
+    WHOLE(ask) WHOLE(chat) WHOLE(ui) WHOLE(mcp) BOTH(search) WHOLE(context) WHOLE(grep)       \
+    WHOLE(outline) WHOLE(read) WHOLE(tables) WHOLE(sql) WHOLE(folders) WHOLE(forget)          \
+    WHOLE(ingest) WHOLE(documents) WHOLE(eval) WHOLE(examples)                                \
+    BOTH(collection) BOTH(export) BOTH(import) BOTH(snapshot) WHOLE(model)                    \
+    BOTH(status) BOTH(cluster) BOTH(limits) BOTH(tenant) BOTH(key)                            \
+    WHOLE(embedder) WHOLE(provider) BOTH(erase) WHOLE(source) WHOLE(config)
+/* clang-format on */
 
-#define CLI_DATA_COMMANDS \
-    &cli_collection_command, &cli_export_command, &cli_import_command, &cli_snapshot_command
-#define CLI_ADMIN_COMMANDS                                                               \
-    &cli_status_command, &cli_cluster_command, &cli_limits_command, &cli_tenant_command, \
-        &cli_key_command
+#define CLI_DECLARE(word) extern const struct cli_command cli_##word##_command;
+CLI_COMMANDS(CLI_DECLARE, CLI_DECLARE)
+#undef CLI_DECLARE
+
+/* An element of cli_module.commands. */
+#define CLI_LISTED(word) &cli_##word##_command,
 
 struct cli_module {
     const struct cli_command *const *commands; /* in the order of `shoal help`, ended by NULL */

@@ -6,28 +6,7 @@
 #include "client/cli/folders/settings_file.h"
 #include "client/cli/models/model.h"
 
-extern const struct cli_command cli_ask_command, cli_chat_command, cli_config_command,
-    cli_context_command, cli_documents_command, cli_embedder_command, cli_erase_command,
-    cli_eval_command, cli_examples_command, cli_folders_command, cli_forget_command,
-    cli_grep_command, cli_ingest_command, cli_mcp_command, cli_model_command, cli_outline_command,
-    cli_provider_command, cli_read_command, cli_search_command, cli_source_command, cli_sql_command,
-    cli_tables_command, cli_ui_command;
-
-static const struct cli_command *const commands[] = {
-    &cli_ask_command,       &cli_chat_command,
-    &cli_ui_command,        &cli_mcp_command,
-    &cli_search_command,    &cli_context_command,
-    &cli_grep_command,      &cli_outline_command,
-    &cli_read_command,      &cli_tables_command,
-    &cli_sql_command,       &cli_folders_command,
-    &cli_forget_command,    &cli_ingest_command,
-    &cli_documents_command, &cli_eval_command,
-    &cli_examples_command,  CLI_DATA_COMMANDS,
-    &cli_model_command,     CLI_ADMIN_COMMANDS,
-    &cli_embedder_command,  &cli_provider_command,
-    &cli_erase_command,     &cli_source_command,
-    &cli_config_command,    NULL,
-};
+static const struct cli_command *const commands[] = { CLI_COMMANDS(CLI_LISTED, CLI_LISTED) NULL };
 
 static const char about[] =
     "The command line of Shoal, a vector database that answers questions from documents. It\n"

@@ -15,7 +15,7 @@ static int run_search(struct cli *cli)
                : cli_usage("search NAME --vector JSON");
 }
 
-static const struct cli_command search = {
+const struct cli_command cli_search_command = {
     .name = "search",
     .run = run_search,
     .forms = { (const struct cli_form[]){ { NEAREST_FORM }, { 0 } } },
@@ -37,7 +37,7 @@ static int run_erase(struct cli *cli)
                                         JSON_KVS(KV_RAW("documents", SLICE_LIT("[]"))));
 }
 
-static const struct cli_command erase = {
+const struct cli_command cli_erase_command = {
     .name = "erase",
     .run = run_erase,
     .forms = { (const struct cli_form[]){ { ERASURE_AGAIN_FORM }, { ERASURE_FORM }, { 0 } } },
@@ -45,36 +45,8 @@ static const struct cli_command erase = {
     .name_at = 1,
 };
 
-#define ABSENT(word, feature) (&(const struct cli_command){ .name = (word), .lacks = (feature) })
-
-static const struct cli_command *const commands[] = {
-    &search,
-    CLI_DATA_COMMANDS,
-    CLI_ADMIN_COMMANDS,
-    &erase,
-    ABSENT("ask", "answers"),
-    ABSENT("chat", "answers"),
-    ABSENT("eval", "answers"),
-    ABSENT("examples", "answers"),
-    ABSENT("mcp", "MCP"),
-    ABSENT("ui", "documents"),
-    ABSENT("context", "documents"),
-    ABSENT("documents", "documents"),
-    ABSENT("grep", "documents"),
-    ABSENT("ingest", "documents"),
-    ABSENT("outline", "documents"),
-    ABSENT("read", "documents"),
-    ABSENT("sql", "documents"),
-    ABSENT("tables", "documents"),
-    ABSENT("source", "sources"),
-    ABSENT("config", "folders"),
-    ABSENT("folders", "folders"),
-    ABSENT("forget", "folders"),
-    ABSENT("model", "models"),
-    ABSENT("provider", "models"),
-    ABSENT("embedder", "models"),
-    NULL,
-};
+#define ABSENT(word) &(const struct cli_command){ .name = #word, .lacks = "the command " #word },
+static const struct cli_command *const commands[] = { CLI_COMMANDS(CLI_LISTED, ABSENT) NULL };
 
 const struct cli_module cli_module = {
     .commands = commands,

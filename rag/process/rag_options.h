@@ -1,12 +1,8 @@
-/* The options of shoald for models, sources and stored objects. Their users read them by name from
- * the configuration (base/config.h). */
+/* Checks the options for models, sources and stored objects (server/process/module_options.h). */
 #ifndef SHOAL_RAG_PROCESS_RAG_OPTIONS_H
 #define SHOAL_RAG_PROCESS_RAG_OPTIONS_H
 
-#include "server/module.h"
 #include "server/process/options.h"
-
-extern const struct module_rows rag_options[];
 
 /* SHOAL_EINVAL says what to change. */
 SHOAL_MUST_CHECK enum shoal_err rag_options_check(struct options *o, struct errbuf *why);

@@ -1,7 +1,9 @@
 #include "server/process/options_table.h"
 
 #include "server/module.h"
+#include "server/process/module_options.h"
 
+#include <assert.h>
 #include <pthread.h>
 
 #define OPTIONS_MAX 128
@@ -457,7 +459,17 @@ static size_t joined_len;
 static void join(void)
 {
     const struct module_rows own = { NULL, MODULE_ROWS(rows) };
-    joined_len = module_rows_join(own, server_module.options, sizeof(*rows), joined, OPTIONS_MAX);
+    joined_len = module_rows_join(own, server_module.is_absent ? NULL : module_options,
+                                  sizeof(*rows), joined, OPTIONS_MAX);
+    for (const struct module_rows *m = module_options; server_module.is_absent && m->rows != NULL;
+         m++) {
+        for (size_t i = 0; i < m->len; i++) {
+            assert(joined_len < OPTIONS_MAX);
+            joined[joined_len] = ((const struct config_option *)m->rows)[i];
+            joined[joined_len++].section =
+                "Only in the whole product; this build is the database alone";
+        }
+    }
 }
 
 const struct config_option *options_table(size_t *len)

@@ -62,7 +62,7 @@ def store_documents(server, folder, **settings):
     return docs
 
 
-def test_each_operation_is_served_alike_or_names_its_feature(tmp_path):
+def test_each_operation_is_served_alike_or_refused(tmp_path):
     with Shoald(tmp_path / "whole") as full, core(tmp_path / "core") as alone:
         every = full.ok("GET", "/v1/operations")["operations"]
         own = {op["name"]: op for op in alone.ok("GET", "/v1/operations")["operations"]}
@@ -74,7 +74,7 @@ def test_each_operation_is_served_alike_or_names_its_feature(tmp_path):
             status, reply = alone.call(op["method"], re.sub(r"\{\w+\}", "x", op["path"]))
             assert status == 501, op["name"]
             assert re.search(r"Not supported: \w[^;]+; this build is the database", str(reply))
-        assert alone.call("GET", "/v1/nothing")[0] == 404
+        assert alone.call("GET", "/nothing")[0] == 404
         assert alone.call("GET", "/v1/collections/x/optimize")[0] == 405
         status = alone.ok("GET", "/v1/status")
         assert (status["models"], status["providers"], status["health"]) == ([], [], "green")

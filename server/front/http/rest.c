@@ -82,13 +82,12 @@ enum shoal_err rest_admit(struct rest_call *call, struct slice credential, bool 
     if (rc != SHOAL_ENOTFOUND) {
         return rc;
     }
-    const char *feature = route_absent_feature(call->req);
-    if (feature != NULL && call->methods == 0) {
-        return module_refuse(&call->base.why, feature);
-    }
     if (call->methods != 0) {
         route_print_methods(call->methods, allowed);
         return err_set(&call->base.why, SHOAL_EINVAL, "this path takes %s", allowed);
+    }
+    if (route_may_be_absent(call->req)) {
+        return module_refuse(&call->base.why, "this path");
     }
     const int shown = (int)(target.len < 200 ? target.len : 200);
     const struct operation *meant = route_suggest(call->req);

@@ -77,18 +77,11 @@ const struct operation *route_suggest(const struct http_request *req)
     return match.operation;
 }
 
-const char *route_absent_feature(const struct http_request *req)
+bool route_may_be_absent(const struct http_request *req)
 {
-    for (const struct absent_path *a = server_module.absent; a != NULL && a->start != NULL; a++) {
-        struct slice names[CALL_NAMES_MAX];
-        struct http_request start = *req;
-        for (; start.segments_len > 0; start.segments_len--) {
-            if (fits(a->start, &start, names)) {
-                return a->feature;
-            }
-        }
-    }
-    return NULL;
+    return server_module.is_absent && req->segments_len > 0 &&
+           (slice_is(req->segments[0], "v1") || slice_is(req->segments[0], "v2") ||
+            slice_is(req->segments[0], "api") || slice_is(req->segments[0], "mcp"));
 }
 
 void route_print_methods(unsigned methods, char out[ROUTE_ALLOW_MAX])

@@ -28,9 +28,9 @@ void route_find(struct operation_list table, const struct http_request *req,
  * or taken away, or NULL. Clients are given a base address, and people forget which kind each
  * wants. */
 const struct operation *route_suggest(const struct http_request *req);
-/* For a path that names no operation: returns the feature of the whole product that it belongs to,
- * if this build lacks that, and else NULL. */
-const char *route_absent_feature(const struct http_request *req);
+/* For a path that names no operation: returns whether this build is the database alone, and the
+ * path lies below one of the roots at which the whole product adds its own. */
+bool route_may_be_absent(const struct http_request *req);
 /* Prints the value of Allow, as "GET, HEAD, PUT". */
 #define ROUTE_ALLOW_MAX 64
 void route_print_methods(unsigned methods, char out[ROUTE_ALLOW_MAX]);
