@@ -5,9 +5,8 @@
  *     ...
  *     if (err_has_cause(why, ERR_CAUSE_MODEL_FAILED)) {
  *
- * Only a code and a text pass between processes: all releases refuse a frame of failure that has
- * another field. So the words that stand for a cause are a part of the protocol, and are translated
- * where a text enters, by the one table in base/err_cause.c.
+ * Whoever finds the error sets its cause and its retry time. They travel beside the text, as the
+ * members of base/err_json.h. To change an error's code, use err_repeat: err_set drops them.
  *
  * Threads: an errbuf belongs to one thread at a time. */
 #ifndef SHOAL_BASE_ERR_CAUSE_H
@@ -18,31 +17,35 @@
 
 #include <stdbool.h>
 #include <stddef.h>
+#include <stdint.h>
 
-enum err_cause {
-    ERR_CAUSE_NONE,
-    ERR_CAUSE_MODEL_FAILED, /* A model cannot be fetched or loaded, until somebody fixes that. */
-    ERR_CAUSE_MODEL_COMING, /* A model is being fetched. */
-    /* An earlier server does not know a member of the request, or the type of a document. */
-    ERR_CAUSE_UNKNOWN_HIGHLIGHT,
-    ERR_CAUSE_UNKNOWN_READER,
-    ERR_CAUSE_UNKNOWN_BLOCKS,
-    ERR_CAUSE_TOOLS,          /* A language model's failure may be due to its tools. */
-    ERR_CAUSE_CONTENT_FILTER, /* A provider refuses what the prompt says. */
-    ERR_CAUSE_NO_TEXT,        /* OCR finds no text in a picture. */
-    ERR_CAUSE_MODEL_UNKNOWN,  /* No worker or provider has a model of the name. */
-    ERR_CAUSE_NO_MEMORY,      /* A library has turned a lack of memory into another failure. */
-    ERR_CAUSE_SHARD_MISSING,  /* A read of this process lacks the answer of a shard. */
-    ERR_CAUSE_VECTOR_DIM      /* A vector has another dimension than its space. */
-};
+/* name, stable word */
+#define ERR_CAUSE_LIST(X)                                                 \
+    X(ERR_CAUSE_NONE, "")                                                 \
+    /* A model cannot be fetched or loaded, until somebody fixes that. */ \
+    X(ERR_CAUSE_MODEL_FAILED, "model_failed")                             \
+    /* A model is being fetched. */                                       \
+    X(ERR_CAUSE_MODEL_COMING, "model_downloading")                        \
+    /* No worker or provider has a model of the name. */                  \
+    X(ERR_CAUSE_MODEL_UNKNOWN, "model_unknown")                           \
+    /* A request with tools has failed, and may succeed without them. */  \
+    X(ERR_CAUSE_TOOLS, "tools")                                           \
+    /* A provider refuses what the prompt says. */                        \
+    X(ERR_CAUSE_CONTENT_FILTER, "content_filter")                         \
+    /* OCR finds no text in a picture. */                                 \
+    X(ERR_CAUSE_NO_TEXT, "no_text")                                       \
+    /* A library has turned a lack of memory into another failure. */     \
+    X(ERR_CAUSE_NO_MEMORY, "no_memory")                                   \
+    /* A read lacks the answer of a shard. */                             \
+    X(ERR_CAUSE_SHARD_MISSING, "shard_missing")                           \
+    /* What is not found is the collection. */                            \
+    X(ERR_CAUSE_COLLECTION_MISSING, "collection_missing")                 \
+    /* A vector has another dimension than its space. */                  \
+    X(ERR_CAUSE_VECTOR_DIM, "vector_dimension")
 
-/* These follow the name of a model. The Python package knows the first one too. */
-#define ERR_WORDS_MODEL_COMING " is not ready yet: "
-#define ERR_WORDS_NOT_FETCHED " cannot be fetched: "
-#define ERR_WORDS_NOT_LOADED " cannot be loaded"
-/* A provider's refusal reads "provider P answers 429: ..; code C; param P; retry after 3 s". */
-#define ERR_WORDS_REFUSAL " answers "
-#define ERR_WORDS_RETRY "; retry after "
+#define ERR_CAUSE_ENUM(name, word) name,
+enum err_cause { ERR_CAUSE_LIST(ERR_CAUSE_ENUM) };
+#undef ERR_CAUSE_ENUM
 
 /* Gives the error in `why` (NULL is fine) its cause, and returns `code`. */
 static inline enum shoal_err err_because(struct errbuf *why, enum err_cause cause,
@@ -59,10 +62,20 @@ static inline bool err_has_cause(const struct errbuf *why, enum err_cause cause)
     return why != NULL && why->detail.cause == (unsigned)cause;
 }
 
-/* Translates the text of an error that another process has written. */
-enum err_cause err_cause_of_text(struct slice text);
-/* Records such an error with its details, and returns `code`. The text may lie in `why`. */
-enum shoal_err err_receive(struct errbuf *why, enum shoal_err code, struct slice text);
+/* Says after how many seconds the request may be repeated, and returns `code`. */
+enum shoal_err err_retry_after(struct errbuf *why, uint64_t seconds, enum shoal_err code);
+/* Records "<what>; repeat in N s" with that retry time, and returns `code`. */
+enum shoal_err err_set_later(struct errbuf *why, enum shoal_err code, const char *what,
+                             uint64_t seconds);
+
+/* Returns a static string, which is empty for ERR_CAUSE_NONE. */
+const char *err_cause_word(enum err_cause cause);
+/* A word that is not in the list gives ERR_CAUSE_NONE, since a later version may know more. */
+enum err_cause err_cause_from_word(struct slice word);
+
+/* Records an error that arose elsewhere, and returns `code`. The text may lie in `why`. */
+enum shoal_err err_receive(struct errbuf *why, enum shoal_err code, struct slice text,
+                           struct err_detail detail);
 /* Records the text and the details of another error, which may be `why` itself, under `code`. */
 enum shoal_err err_repeat(struct errbuf *why, enum shoal_err code, const struct errbuf *from);
 

@@ -4,7 +4,7 @@
  * A connection is kept from one call to the next. Calls at the same time open more of them, of
  * which one is kept. */
 #include "base/certificates.h"
-#include "base/err_cause.h"
+#include "base/err_json.h"
 #include "base/http_transfer.h"
 #include "base/json/json_literal.h"
 #include "base/mem.h"
@@ -113,14 +113,14 @@ static enum shoal_err refusal(const struct http_exchange *r, struct errbuf *why)
     if (json_parse(buf_slice(&r->answer), &doc, NULL) == SHOAL_OK &&
         json_get(json_root(doc), "status", &v) && json_get_string(v, "error", &text) &&
         json_get_string(v, "code", &word)) {
-        return err_receive(why, err_from_word(word.data, word.len), text);
+        return err_receive(why, err_from_word(word.data, word.len), text, err_detail_of(v));
     }
     const long status = r->transfer.status;
     const bool is_denied = status == 401 || status == 403;
     const int len = (int)line_end(buf_slice(&r->answer), 0);
     if (is_denied && doc != NULL && json_get(json_root(doc), "error", &v) &&
         json_get_string(v, "message", &text)) { /* Paths under /v1 refuse in OpenAI's form. */
-        return err_receive(why, SHOAL_EDENIED, text);
+        return err_receive(why, SHOAL_EDENIED, text, err_detail_of(v));
     }
     if (is_denied && len > 0) {
         return err_set(why, SHOAL_EDENIED, "%.*s", len, r->answer.data);

@@ -2,6 +2,7 @@
  * the HTTP API, made and read here as JSON, so that C and HTTP users get the same answers. */
 #include "client/shoal.h"
 
+#include "base/err_json.h"
 #include "base/json/json_literal.h"
 #include "base/json/json_members.h"
 #include "base/mem.h"
@@ -20,8 +21,19 @@
 static const char *const distances[] = { "Cosine", "Dot", "Euclid", "Manhattan" };
 static const char *const datatypes[] = { "float32", "float16", "uint8" };
 
+static thread_local struct shoal_error last_error = { .cause = "" };
+
+struct shoal_error shoal_last_error(void)
+{
+    return last_error;
+}
+
 int handle__finish(enum shoal_err rc, const struct errbuf *from, char *why)
 {
+    if (rc != SHOAL_OK) {
+        const struct err_detail told = from != NULL ? from->detail : (struct err_detail){ 0 };
+        last_error = (struct shoal_error){ err_cause_word(told.cause), told.retry_after_s };
+    }
     if (why != NULL) {
         snprintf(why, SHOAL_WHY_MAX, "%s", rc == SHOAL_OK ? "" : err_why(from, rc));
     }
@@ -350,7 +362,8 @@ int shoal_collection_delete(struct shoal *db, const char *name, char *why)
     bool deleted = false;
     enum shoal_err rc = handle__call(db, "DELETE", name, "", &none, &doc, &result, &err);
     if (rc == SHOAL_OK && (!json_bool(result, &deleted) || !deleted)) {
-        rc = err_set(&err, SHOAL_ENOTFOUND, "Collection `%s` doesn't exist!", name);
+        rc = err_because(&err, ERR_CAUSE_COLLECTION_MISSING,
+                         err_set(&err, SHOAL_ENOTFOUND, "Collection `%s` doesn't exist!", name));
     }
     return handle__finish(rc, &err, why);
 }
@@ -491,7 +504,8 @@ static enum shoal_err take_error(struct slice event, struct errbuf *why)
     }
     const struct slice code = json_string_or(json_root(doc), "code", "");
     const struct slice message = json_string_or(json_root(doc), "message", "the answer failed");
-    return err_set(why, err_from_word(code.data, code.len), "%.*s", (int)message.len, message.data);
+    return err_receive(why, err_from_word(code.data, code.len), message,
+                       err_detail_of(json_root(doc)));
 }
 
 static bool on_piece(void *arg, struct slice json)

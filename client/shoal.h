@@ -78,6 +78,14 @@ const char *shoal_version(void);
 /* A short sentence for a code. */
 const char *shoal_status_text(int status);
 
+/* What a program may want to know of a failure besides its status. */
+struct shoal_error {
+    const char *cause;      /* a static word, such as "model_downloading"; empty if it has none */
+    uint32_t retry_after_s; /* how long to wait before the call is repeated; 0: not known */
+};
+/* Tells of the last call that has failed on the calling thread, as errno does. */
+struct shoal_error shoal_last_error(void);
+
 /* `options` may be NULL. Over the network it returns at once; the first call connects.
  * SHOAL_E_UNSUPPORTED: models are chosen for a server, or a key is given for a data directory. */
 int shoal_open(const char *url, const struct shoal_options *options, struct shoal **out, char *why);
@@ -364,6 +372,17 @@ enum shoal_ingest_kind {
  with "warning: " tells what was not read of the file */
 };
 
+/* What an event of the kind SHOAL_INGEST_NOTE is about. Later versions may add more. */
+enum shoal_note {
+    SHOAL_NOTE_OTHER = 0,
+    SHOAL_NOTE_WARNING,      /* A part of the file was not read or not kept. */
+    SHOAL_NOTE_CUT,          /* The embedder has cut passages of the file. */
+    SHOAL_NOTE_NO_TEXT,      /* The file has no text, and so no document. */
+    SHOAL_NOTE_NO_ORIGINALS, /* The collection does not keep the originals that were sent. */
+    SHOAL_NOTE_IGNORED,      /* Rules or patterns have left files of a folder out. */
+    SHOAL_NOTE_DOWNLOAD      /* The call waits for a model that is being fetched. */
+};
+
 struct shoal_ingest_event {
     enum shoal_ingest_kind kind;
     const char *path; /* with SHOAL_INGEST_PROGRESS: the file of which OCR begins a page, or NULL */
@@ -375,6 +394,7 @@ struct shoal_ingest_event {
     uint64_t text_done;
     uint64_t text_left;
     struct shoal_ingested so_far;
+    enum shoal_note note;
 };
 
 /* Stores files and folders as documents and makes the collection when it is not there. Files that

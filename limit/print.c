@@ -1,3 +1,4 @@
+#include "base/err_cause.h"
 #include "limit/algorithm.h"
 #include "limit/money.h"
 
@@ -154,9 +155,10 @@ enum shoal_err limit_refuse(const struct limit_decision *d, struct errbuf *why)
                        "%slimit \"%s\" never holds the %s %s that this takes: it holds %s", whose,
                        rule->name, spell(rule, s->asked).text, unit, spell(rule, rule->burst).text);
     }
-    return err_set(why, SHOAL_ELIMITED,
-                   "%slimit \"%s\" of %s %s %s has %s left, and this takes %s; repeat in %" PRIu64
-                   " s",
-                   whose, rule->name, spell(rule, rule->quota).text, unit, time,
-                   spell(rule, s->remaining).text, spell(rule, s->asked).text, wait_s);
+    (void)err_set(why, SHOAL_ELIMITED,
+                  "%slimit \"%s\" of %s %s %s has %s left, and this takes %s; repeat in %" PRIu64
+                  " s",
+                  whose, rule->name, spell(rule, rule->quota).text, unit, time,
+                  spell(rule, s->remaining).text, spell(rule, s->asked).text, wait_s);
+    return err_retry_after(why, wait_s, SHOAL_ELIMITED);
 }

@@ -1,5 +1,6 @@
 #include "models/worker_facts.h"
 
+#include "base/err_json.h"
 #include "base/json/json_codec.h"
 
 /* --- the registration ------------------------------------------------------------------------- */
@@ -22,6 +23,8 @@ static const struct json_key facts_keys[] = {
     { JSON_FIELD_AS("order_state", struct worker_facts, order_state, json_u32_type),
       .take = take_state },
     { JSON_FIELD("order_trouble", struct worker_facts, order_trouble) },
+    { JSON_FIELD_AS("order_cause", struct worker_facts, order_cause, err_cause_type),
+      .if_empty = JSON_LEFT_OUT },
     { JSON_FIELD("failed_model", struct worker_facts, failed_model), .if_empty = JSON_LEFT_OUT },
 };
 const struct json_type worker_facts_type = { JSON_OBJECT_TYPE(struct worker_facts, facts_keys) };

@@ -7,6 +7,7 @@
 #ifndef SHOAL_MODELS_WORKER_FACTS_H
 #define SHOAL_MODELS_WORKER_FACTS_H
 
+#include "base/err_cause.h"
 #include "models/model_call.h"
 
 #define WORKER_LABELS_MAX 255
@@ -22,6 +23,7 @@ struct worker_facts {
     uint64_t order;                     /* the last one that it has taken; 0: none */
     enum order_state order_state;
     char order_trouble[ERRBUF_TEXT_MAX];   /* why that has failed, as "MODEL: reason" */
+    enum err_cause order_cause;            /* of that trouble */
     char failed_model[MODEL_NAME_MAX + 1]; /* of that order */
 };
 

@@ -67,8 +67,9 @@ static void finish(struct channel_call *call, struct channel_round *round, enum 
     call->result.rc = rc;
     call->reply = reply;
     if (rc != SHOAL_OK) {
-        err_prefix(&call->result.why, rc, "shard %llu",
-                   (unsigned long long)((const struct remote_channel *)call->channel)->shard);
+        /* As a place, so that fanout_reason can leave it out. */
+        err_at(&call->result.why, rc, "shard %llu",
+               (unsigned long long)((const struct remote_channel *)call->channel)->shard);
     }
     if (round != NULL) {
         channel_round_finish(round, call, is_failure(rc, reply));

@@ -270,10 +270,8 @@ void fanout_release(struct fanout *f)
 
 const char *fanout_reason(const struct fanout *f, size_t shard)
 {
-    char id[32];
-    const char *text = err_why(&f->calls[shard].result.why, f->calls[shard].result.rc);
-    const int len = snprintf(id, sizeof(id), "shard %" PRIu64 ": ", id_of(f, shard));
-    return strncmp(text, id, (size_t)len) == 0 ? text + len : text;
+    const struct shard_answer *r = &f->calls[shard].result;
+    return err_why(&r->why, r->rc) + r->why.at_len;
 }
 
 /* Another node that is late while other shards have answered may do better the next time. Any other
@@ -315,7 +313,7 @@ enum shoal_err fanout_error(const struct fanout *f, size_t shard, struct errbuf 
             atomic_store(&f->ctx->stats->met_split, true);
         }
     }
-    return err_set(why, rc, "%s", err_why(&r->why, r->rc));
+    return err_receive(why, rc, slice_from_str(err_why(&r->why, r->rc)), r->why.detail);
 }
 
 enum shoal_err fanout_first_error(const struct fanout *f, struct errbuf *why)

@@ -1,5 +1,6 @@
 #include "rag/backlog.h"
 
+#include "base/err_json.h"
 #include "base/hash.h"
 #include "query/own.h"
 #include "rag/parts.h"
@@ -108,11 +109,12 @@ static uint64_t hash_owner(const char *collection, struct slice owner)
 }
 
 void backlog_report(struct gateway *g, const char *collection, struct slice owner,
-                    uint64_t ns_per_point, const char *problem)
+                    uint64_t ns_per_point, const struct errbuf *problem)
 {
     struct backlog *b = backlog_of(g);
-    struct backlog_report r = { hash_owner(collection, owner), ns_per_point, "" };
-    (void)snprintf(r.problem, sizeof(r.problem), "%s", problem);
+    struct backlog_report r = { hash_owner(collection, owner), ns_per_point, "",
+                                problem->detail.cause };
+    (void)snprintf(r.problem, sizeof(r.problem), "%s", problem->text);
     mutex_lock(&b->mutex);
     b->reports[r.owner % BACKLOG_REPORTS_MAX] = r;
     mutex_unlock(&b->mutex);
@@ -163,10 +165,12 @@ enum shoal_err backlog_status(struct gateway *g, const struct collection *c,
     const struct backlog_report r = b->reports[owner % BACKLOG_REPORTS_MAX];
     mutex_unlock(&b->mutex);
     const char *problem = r.owner == owner ? r.problem : "";
+    out->cause = r.owner == owner ? r.cause : ERR_CAUSE_NONE;
     if (rc != SHOAL_OK) {
         out->pending = 0;
         (void)err_prefix(&why, rc, "passages that wait for their vectors could not be counted");
         problem = err_why(&why, rc);
+        out->cause = why.detail.cause;
     } else if (r.owner == owner && problem[0] == '\0') {
         out->seconds_left = (out->pending * r.ns_per_point + NS_PER_S - 1) / NS_PER_S;
     }
@@ -232,6 +236,8 @@ static const struct json_key status_keys[] = {
     { JSON_FIELD("problem", struct backlog_status, problem), .if_empty = JSON_LEFT_OUT,
       .description =
           "Why some passages stay unembedded or uncounted, or why a search used no vectors." },
+    { JSON_FIELD_AS("cause", struct backlog_status, cause, err_cause_type),
+      .if_empty = JSON_LEFT_OUT, .description = "The problem's cause, as in an error reply." },
 };
 const struct json_type backlog_status_type = {
     .name = "Backlog",

@@ -14,6 +14,7 @@
 #ifndef SHOAL_RAG_BACKLOG_H
 #define SHOAL_RAG_BACKLOG_H
 
+#include "base/err_cause.h"
 #include "base/job.h"
 #include "base/json/json_type.h"
 #include "base/point/backlog_member.h"
@@ -51,6 +52,7 @@ struct backlog {
         uint64_t owner; /* a hash of the collection's name and the owner */
         uint64_t ns_per_point;
         char problem[ERRBUF_TEXT_MAX];
+        enum err_cause cause;
     } reports[BACKLOG_REPORTS_MAX];
 };
 
@@ -77,6 +79,7 @@ struct backlog_status {
     uint64_t passages;     /* all points; 0 unless some are pending */
     uint64_t seconds_left; /* 0: not known */
     struct slice problem;  /* why some stay pending, or why they could not be counted */
+    enum err_cause cause;  /* of the problem */
 };
 extern const struct json_type backlog_status_type;
 
@@ -103,6 +106,6 @@ SHOAL_MUST_CHECK enum shoal_err backlog_key(struct gateway *g, const char *colle
                                             struct errbuf *why);
 /* Records how the last step for this owner's points went. */
 void backlog_report(struct gateway *g, const char *collection, struct slice owner,
-                    uint64_t ns_per_point, const char *problem);
+                    uint64_t ns_per_point, const struct errbuf *problem);
 
 #endif

@@ -21,11 +21,8 @@ static enum shoal_err create(const struct collection *c, const struct query_cont
                              const char *field, const char *schema, struct errbuf *why)
 {
     char text[128];
-    uint64_t retry_after_s = 0;
     struct query_written written;
-    const struct strict_request request = {
-        .collection = c, .ctx = ctx, .retry_after_s = &retry_after_s, .why = why
-    };
+    const struct strict_request request = { .collection = c, .ctx = ctx, .why = why };
     (void)snprintf(text, sizeof(text), "{\"field_name\":\"%s\",\"field_schema\":%s}", field,
                    schema);
     const struct slice definition = slice_from_str(text);

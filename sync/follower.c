@@ -1,3 +1,4 @@
+#include "base/err_cause.h"
 #include "sync/follower_private.h"
 
 #include "base/disk.h"
@@ -105,16 +106,17 @@ static void on_worker_event(void *arg, const struct ingest_event *event)
     mutex_lock(&f->mutex);
     struct tree_entry *e = tree_find(&f->tree, slice_from_str(id));
     const bool is_wanted = e != NULL && e->job != NULL && e->job->file->path == id;
+    const bool is_news = event->kind != INGEST_PROGRESS && (is_wanted || event->path == NULL);
     if (is_wanted && event->kind == INGEST_LEFT_OUT) {
         e->job->is_left_out = true;
     }
     if (is_wanted && event->kind == INGEST_FAILED) {
         e->job->has_failed = true;
         follower__fail(f, e, event->text);
-    } else if (event->kind != INGEST_PROGRESS && (is_wanted || event->path == NULL)) {
-        follower__note(f, event->kind, id, event->text);
-    } else if (event->kind == INGEST_PROGRESS && f->config.pass != NULL) {
+    } else if (f->config.pass != NULL && (is_news || event->kind == INGEST_PROGRESS)) {
         tell_of_entry(f, id, *event);
+    } else if (is_news) {
+        follower__note(f, event->kind, id, event->text);
     }
     mutex_unlock(&f->mutex);
 }
@@ -323,8 +325,8 @@ static enum shoal_err await_work(struct follower *f, enum tree_queue last, uint6
         const struct errbuf *problem = work_problem(f, last);
         if (problem != NULL || f->is_stopped ||
             !cond_wait_until(&f->changed, &f->mutex, deadline_ns)) {
-            return err_set(why, SHOAL_ETIMEOUT, "%s",
-                           problem != NULL ? problem->text : "files are still being read");
+            return problem != NULL ? err_repeat(why, SHOAL_ETIMEOUT, problem)
+                                   : err_set(why, SHOAL_ETIMEOUT, "files are still being read");
         }
     }
 }
@@ -347,7 +349,7 @@ enum shoal_err follower_catch_up(struct follower *f, enum follower_stage stage,
     if (f->turn_done < turn) {
         rc = err_set(why, SHOAL_EUNAVAILABLE, "the files are still being compared with the index");
     } else if (f->turn_problem.code != SHOAL_OK) {
-        rc = err_set(why, SHOAL_EUNAVAILABLE, "%s", f->turn_problem.text);
+        rc = err_repeat(why, SHOAL_EUNAVAILABLE, &f->turn_problem);
     } else if (stage > FOLLOWER_REMOVALS) {
         rc = await_work(f, last[stage], turn, deadline_ns, why);
     }

@@ -1,4 +1,5 @@
 /* The scheduler of a follower, and the steps of its turns. */
+#include "base/err_cause.h"
 #include "sync/follower_private.h"
 
 #include "base/mem.h"
@@ -286,7 +287,7 @@ static void end_turn(struct follower *f, enum shoal_err rc, const struct errbuf 
     f->listing_problem = f->listing;
     err_clear(&f->turn_problem);
     if (rc != SHOAL_OK) {
-        (void)err_set(&f->turn_problem, rc, "%s", err_why(why, rc));
+        (void)err_repeat(&f->turn_problem, rc, why);
         f->wants_load = true;
     }
     f->turn_done = f->turn;

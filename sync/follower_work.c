@@ -1,5 +1,6 @@
 /* The workers of a follower. In a round, one takes files from its queue, reads and sends them,
  * and writes into the tree what has become of each. */
+#include "base/err_cause.h"
 #include "sync/follower_private.h"
 
 #include "base/mem.h"
@@ -494,7 +495,7 @@ void follower__work(void *worker)
             const enum shoal_err rc = follower__round(w, &why);
             err_clear(&w->problem);
             if (rc != SHOAL_OK) {
-                (void)err_set(&w->problem, rc, "%s", err_why(&why, rc));
+                (void)err_repeat(&w->problem, rc, &why);
                 retry_ms = clock_mono_ms(clock_real()) + FOLLOWER_RETRY_MS;
                 f->wants_load = f->wants_load || rc == SHOAL_ENOTFOUND;
             }

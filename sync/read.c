@@ -80,7 +80,8 @@ static enum shoal_err read_original(const struct file_reading *r, struct buf *ou
         return SHOAL_OK;
     }
     if (len > STORE_ORIGINAL_BYTES_MAX) {
-        report_note(r->sender->report, r->file->path, "warning: " STORE_ORIGINAL_TOO_LARGE);
+        report_note_of(r->sender->report, NOTE_WARNING, r->file->path,
+                       "warning: " STORE_ORIGINAL_TOO_LARGE);
         return SHOAL_OK;
     }
     const enum shoal_err rc = buf_reserve(out, len);

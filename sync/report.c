@@ -95,7 +95,14 @@ void report_left_out(struct ingest_report *r, const char *path, const char *why)
 
 void report_note(struct ingest_report *r, const char *path, const char *text)
 {
-    tell_of(r, INGEST_NOTE, path, text);
+    report_note_of(r, NOTE_OTHER, path, text);
+}
+
+void report_note_of(struct ingest_report *r, enum ingest_note note, const char *path,
+                    const char *text)
+{
+    tell(r,
+         &(struct ingest_event){ .kind = INGEST_NOTE, .path = path, .text = text, .note = note });
 }
 
 void report_warnings(struct ingest_report *r, const char *path, struct slice warnings)
@@ -104,7 +111,7 @@ void report_warnings(struct ingest_report *r, const char *path, struct slice war
     for (struct text_lines l = lines_of(warnings); lines_next(&l);) {
         char text[sizeof("warning: ") + EXTRACT_WARNING_BYTES_MAX];
         (void)snprintf(text, sizeof(text), "warning: %.*s", (int)l.line.len, l.line.data);
-        report_note(r, path, text);
+        report_note_of(r, NOTE_WARNING, path, text);
     }
 }
 

@@ -11,7 +11,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* client/shoal.h explains these three under their public names. */
+/* client/shoal.h explains these four under their public names. */
 struct ingest_sums {
     uint64_t stored, chunks, unchanged, empty, left_out, failed, gone, removed;
     uint64_t warned;   /* files of which something was not read */
@@ -26,6 +26,16 @@ enum ingest_event_kind {
     INGEST_NOTE
 };
 
+enum ingest_note {
+    NOTE_OTHER,
+    NOTE_WARNING,
+    NOTE_CUT,
+    NOTE_NO_TEXT,
+    NOTE_NO_ORIGINALS,
+    NOTE_IGNORED,
+    NOTE_DOWNLOAD
+};
+
 struct ingest_event {
     enum ingest_event_kind kind;
     const char *path;
@@ -34,6 +44,7 @@ struct ingest_event {
     uint64_t chunks_done; /* also of files that are not whole yet */
     uint32_t page, pages; /* of `path`, while OCR reads it; else 0 */
     struct ingest_sums so_far;
+    enum ingest_note note;
 };
 
 struct ingest_report {
@@ -59,6 +70,9 @@ void report_errno(struct ingest_report *r, const char *path, int problem);
 void report_left_out(struct ingest_report *r, const char *path, const char *why);
 /* Anything else; `path` may be NULL. */
 void report_note(struct ingest_report *r, const char *path, const char *text);
+/* A note that programs can tell from others. */
+void report_note_of(struct ingest_report *r, enum ingest_note note, const char *path,
+                    const char *text);
 /* The warnings of a file's reader, a line each. They become notes that begin with "warning: ". */
 void report_warnings(struct ingest_report *r, const char *path, struct slice warnings);
 void report_stored(struct ingest_report *r, size_t chunks);

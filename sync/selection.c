@@ -487,7 +487,7 @@ void selection_report(struct file_selection *s, uint64_t *reported)
             (void)snprintf(line, sizeof(line), "left out %s: %.*s%s%s", wordings[i].by,
                            (int)names->len, names->len == 0 ? "" : names->data, more,
                            is_remedy ? wordings[i].remedy : "");
-            report_note(s->report, NULL, line);
+            report_note_of(s->report, NOTE_IGNORED, NULL, line);
         }
         buf_reset(names);
         s->left_out[i].count = 0;

@@ -1,6 +1,6 @@
 #include "sync/send.h"
 
-#include "base/err_cause.h"
+#include "base/err_json.h"
 #include "base/json/json_literal.h"
 #include "base/patience.h"
 #include "base/point/backlog_member.h"
@@ -108,9 +108,9 @@ static void check_original(struct sender *s, const struct send_text *t, struct j
     struct json_value kept;
     if (t->original.len > 0 && t->file->chunks > 0 && !json_get(result, "file", &kept) &&
         !s->has_told_of_originals) {
-        report_note(s->report, NULL,
-                    "no originals are kept, and each run sends them again: the collection's "
-                    "keep_originals is false");
+        report_note_of(s->report, NOTE_NO_ORIGINALS, NULL,
+                       "no originals are kept, and each run sends them again: the collection's "
+                       "keep_originals is false");
         s->has_told_of_originals = true;
     }
 }
@@ -147,7 +147,7 @@ static void take_result(struct sender *s, const struct send_text *t, struct json
                        "the embedder has cut %llu of its passages; their ends are found only by "
                        "their words",
                        (unsigned long long)truncated);
-        report_note(s->report, file->path, text);
+        report_note_of(s->report, NOTE_CUT, file->path, text);
     }
     file->chunks += chunks;
     file->tail_rows += json_u64_or(v, "rows_not_embedded", 0);
@@ -170,10 +170,10 @@ static void take_result(struct sender *s, const struct send_text *t, struct json
         check_original(s, t, v);
         warn_of_tail(s, file);
         if (file->chunks == 0 && file->was_stored) {
-            report_note(s->report, file->path,
-                        "it has no text any more, so its document was removed");
+            report_note_of(s->report, NOTE_NO_TEXT, file->path,
+                           "it has no text any more, so its document was removed");
         } else if (file->chunks == 0 && file->bytes > 0 && t->warnings.len == 0) {
-            report_note(s->report, file->path, "it has no text");
+            report_note_of(s->report, NOTE_NO_TEXT, file->path, "it has no text");
         }
         report_stored(s->report, file->chunks);
         file->is_settled = true;
@@ -205,8 +205,9 @@ static void tell_wait(struct sender *s, struct patience *patience, char told[ERR
     if (strcmp(told, text) == 0) {
         return;
     }
-    report_note(s->report, NULL, text);
-    if (told[0] == '\0' && !err_has_cause(why, ERR_CAUSE_MODEL_COMING)) {
+    const bool is_download = err_has_cause(why, ERR_CAUSE_MODEL_COMING);
+    report_note_of(s->report, is_download ? NOTE_DOWNLOAD : NOTE_OTHER, NULL, text);
+    if (told[0] == '\0' && !is_download) {
         report_note(s->report, NULL, "trying again for two minutes");
     }
     (void)snprintf(told, ERRBUF_TEXT_MAX, "%s", text);
@@ -226,6 +227,7 @@ static enum shoal_err count_pending(struct sender *s, const struct send_text *co
     const char *ids[SEND_TEXTS_MAX];
     TRY(s->to->call(s->to, STORE_BACKLOG, &body, &backlog, &reply, why));
     const struct slice text = json_string_or(reply, "problem", "");
+    const struct err_detail detail = err_detail_of(reply);
     const uint64_t all = json_u64_or(reply, "pending", 0);
     if (all == 0 && text.len == 0) {
         *out = 0;
@@ -244,8 +246,7 @@ static enum shoal_err count_pending(struct sender *s, const struct send_text *co
     const enum shoal_err rc = s->to->call(s->to, STORE_COUNT, &body, &count, &reply, why);
     TRY(rc == SHOAL_EINVAL ? SHOAL_OK : rc);
     *out = rc == SHOAL_OK ? json_u64_or(reply, "count", 0) : all;
-    (void)slice_put(why->text, sizeof(why->text), 0, text);
-    return SHOAL_OK;
+    return err_receive(why, SHOAL_OK, text, detail);
 }
 
 /* Waits while the backlog embeds the `pending` chunks of the texts, and shows how far it is. */
@@ -275,18 +276,17 @@ static enum shoal_err await_vectors(struct sender *s, const struct send_text *co
         if (rc != SHOAL_OK && !patience_helps((int)rc)) {
             return err_repeat(why, rc, &problem);
         }
-        if (left < least ||
-            err_cause_of_text(slice_from_str(problem.text)) == ERR_CAUSE_MODEL_COMING) {
+        if (left < least || err_has_cause(&problem, ERR_CAUSE_MODEL_COMING)) {
             advanced_ms = clock_mono_ms(clock);
         }
         least = left < least ? left : least;
         const bool has_problem = problem.text[0] != '\0';
         if (clock_mono_ms(clock) - advanced_ms >
             (has_problem ? s->to->wait_ms : STORE_TIMEOUT_MS)) {
-            return err_set(why, SHOAL_EUNAVAILABLE,
-                           "%s is stored, but %" PRIu64
-                           " passages still wait for their vectors%s%s",
-                           texts[0]->file->id, left, has_problem ? ": " : "", problem.text);
+            (void)err_set(why, SHOAL_EUNAVAILABLE,
+                          "%s is stored, but %" PRIu64 " passages still wait for their vectors%s%s",
+                          texts[0]->file->id, left, has_problem ? ": " : "", problem.text);
+            return err_because(why, problem.detail.cause, SHOAL_EUNAVAILABLE);
         }
     }
     return SHOAL_OK;
@@ -475,7 +475,7 @@ static void send_batches(void *arg)
         clear(b);
         mutex_lock(&s->mutex);
         if (s->rc == SHOAL_OK && rc != SHOAL_OK) {
-            s->rc = err_set(&s->why, rc, "%s", err_why(&why, rc));
+            s->rc = err_repeat(&s->why, rc, &why);
         }
         b->is_under_way = false;
         s->under_way--;

@@ -1,7 +1,9 @@
 #include "wire/frame.h"
 
 #include "base/bytes.h"
+#include "base/err_json.h"
 #include "base/json/msgpack.h"
+#include "base/scope.h"
 #include "wire/frame_builder.h"
 
 #include <assert.h>
@@ -11,6 +13,8 @@
 #define FLAG_REPLY 1u
 #define HEAD_ALIGN 16u
 #define RAW_ALIGN 4u
+/* A reason with its details, even if each byte of those needs an escape. */
+#define FAILURE_BYTES_MAX ((size_t)4 * ERRBUF_TEXT_MAX)
 
 enum {
     AT_KIND = 4,
@@ -93,17 +97,13 @@ enum shoal_err frame_encode(struct buf *out, const struct frame *f)
     return frame__end(&b);
 }
 
-enum shoal_err frame_encode_error(struct buf *out, uint16_t kind, uint64_t trace_id,
-                                  enum shoal_err status, const char *text)
+static enum shoal_err encode_reason(struct buf *out, uint16_t kind, uint64_t trace_id,
+                                    enum shoal_err status, struct slice reason)
 {
     assert(status != SHOAL_OK);
     const struct frame f = {
         .kind = kind, .is_reply = true, .status = status, .trace_id = trace_id
     };
-    struct slice reason = slice_from_str(text);
-    if (reason.len >= ERRBUF_TEXT_MAX) {
-        reason.len = ERRBUF_TEXT_MAX - 1;
-    }
     struct frame_builder b;
     struct mp_writer mp;
     frame__begin(&b, out, &f);
@@ -111,6 +111,29 @@ enum shoal_err frame_encode_error(struct buf *out, uint16_t kind, uint64_t trace
     mp_put_str(&mp, reason);
     frame__begin_raw(&b);
     return frame__end(&b);
+}
+
+enum shoal_err frame_encode_error(struct buf *out, uint16_t kind, uint64_t trace_id,
+                                  enum shoal_err status, const char *text)
+{
+    struct slice reason = slice_from_str(text);
+    if (reason.len >= ERRBUF_TEXT_MAX) {
+        reason.len = ERRBUF_TEXT_MAX - 1;
+    }
+    return encode_reason(out, kind, trace_id, status, reason);
+}
+
+enum shoal_err frame_encode_failure(struct buf *out, uint16_t kind, uint64_t trace_id,
+                                    enum shoal_err status, const struct errbuf *why)
+{
+    SCOPED(buf_release) struct buf reason = buf_make(FAILURE_BYTES_MAX);
+    const char *text = err_why(why, status);
+    (void)buf_append(&reason, text, strlen(text) + 1);
+    if (why == NULL || JSON_BUILD(&reason, err_detail_members(&why->detail)) != SHOAL_OK) {
+        /* Without memory for the details, the peer still learns the status and the reason. */
+        return frame_encode_error(out, kind, trace_id, status, text);
+    }
+    return encode_reason(out, kind, trace_id, status, buf_slice(&reason));
 }
 
 /* --- reading -------------------------------------------------------------------------------- */
@@ -189,4 +212,29 @@ enum shoal_err frame_decode(struct slice message, struct frame *out, struct errb
     }
     *out = f;
     return SHOAL_OK;
+}
+
+static struct err_detail read_detail(struct slice json)
+{
+    SCOPED(json_free) struct json_doc *doc = NULL;
+    return json_parse(json, &doc, NULL) == SHOAL_OK ? err_detail_of(json_root(doc))
+                                                    : (struct err_detail){ .cause = 0 };
+}
+
+enum shoal_err frame_read_failure(const struct frame *f, struct errbuf *why)
+{
+    struct mp_reader mp;
+    struct err_detail detail = { .cause = ERR_CAUSE_NONE };
+    mp_reader_init(&mp, f->head);
+    struct slice reason = mp_get_str(&mp, SIZE_MAX);
+    if (mp_reader_finish(&mp, NULL) != SHOAL_OK) {
+        return err_set(why, SHOAL_EPROTO, "message: a failure without its reason");
+    }
+    const char *zero = reason.len > 0 ? memchr(reason.data, '\0', reason.len) : NULL;
+    if (zero != NULL) {
+        const size_t len = (size_t)(zero - reason.data);
+        detail = read_detail(slice_make(zero + 1, reason.len - len - 1));
+        reason.len = len;
+    }
+    return err_receive(why, f->status, reason, detail);
 }

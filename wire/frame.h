@@ -12,9 +12,12 @@
  *     32            head, padded with zeros to a multiple of 16
  *     ...           raw: little-endian float rows, read in place
  *
- * All numbers little-endian. A reply whose status is not 0 carries one MessagePack string, the
- * reason, and no raw part. The frame must fill the message exactly. A frame in memory that is
+ * All numbers little-endian. The frame must fill the message exactly. A frame in memory that is
  * 16-byte aligned has its raw part 16-byte aligned.
+ *
+ * A reply whose status is not 0 carries one MessagePack string, and no raw part. The string has the
+ * reason. A zero byte and the error's details may follow, as a JSON object (base/err_json.h). A
+ * reader that wants only the reason stops at the zero byte.
  *
  * Compatible change: new kinds, and new fields at the end of a head (readers skip what they do not
  * know, and take the default for what is missing). Anything else takes a new magic. */
@@ -73,6 +76,11 @@ enum shoal_err frame_encode(struct buf *out, const struct frame *f);
 /* Appends a reply that says why a request failed. */
 enum shoal_err frame_encode_error(struct buf *out, uint16_t kind, uint64_t trace_id,
                                   enum shoal_err status, const char *text);
+/* The same with the text and the details of `why`, which may be NULL. */
+enum shoal_err frame_encode_failure(struct buf *out, uint16_t kind, uint64_t trace_id,
+                                    enum shoal_err status, const struct errbuf *why);
+/* Records the error of a reply whose status is not 0, and returns that status, or SHOAL_EPROTO. */
+enum shoal_err frame_read_failure(const struct frame *f, struct errbuf *why);
 /* Checks magic, lengths and padding; copies nothing. SHOAL_EPROTO with the reason. */
 enum shoal_err frame_decode(struct slice message, struct frame *out, struct errbuf *why);
 

@@ -1,7 +1,6 @@
 #include "wire/message_table.h"
 
 #include "base/bytes.h"
-#include "base/err_cause.h"
 #include "base/json/msgpack.h"
 #include "base/mem.h"
 #include "wire/frame_builder.h"
@@ -573,17 +572,6 @@ enum shoal_err message__read_request(const struct frame *f, struct arena *arena,
     return read_frame(f, arena, of, msg, why);
 }
 
-static enum shoal_err read_failure(const struct frame *f, struct errbuf *why)
-{
-    struct mp_reader mp;
-    mp_reader_init(&mp, f->head);
-    struct slice text = mp_get_str(&mp, SIZE_MAX);
-    if (mp_reader_finish(&mp, NULL) != SHOAL_OK) {
-        return err_set(why, SHOAL_EPROTO, "message: a failure without its reason");
-    }
-    return err_receive(why, f->status, text);
-}
-
 enum shoal_err message__read_reply(struct slice message, struct arena *arena,
                                    const struct message_table *of, void *msg, struct errbuf *why)
 {
@@ -596,7 +584,7 @@ enum shoal_err message__read_reply(struct slice message, struct arena *arena,
     if (!f.is_reply) {
         return err_set(why, SHOAL_EPROTO, "message: a request where a reply was expected");
     }
-    return f.status != SHOAL_OK ? read_failure(&f, why) : read_frame(&f, arena, of, msg, why);
+    return f.status != SHOAL_OK ? frame_read_failure(&f, why) : read_frame(&f, arena, of, msg, why);
 }
 
 /* --- printing --------------------------------------------------------------------------------- */

@@ -242,7 +242,7 @@ void rpc_reply(struct transport_exchange *x, const struct frame *f, enum shoal_e
 {
     if (rc != SHOAL_OK) {
         buf_reset(reply);
-        (void)frame_encode_error(reply, f->kind, f->trace_id, rc, err_why(why, rc));
+        (void)frame_encode_failure(reply, f->kind, f->trace_id, rc, why);
     }
     transport_answer(x, buf_slice(reply));
 }

@@ -19,11 +19,19 @@ bool ingest__pass_on(void *arg, const struct ingest_event *e)
                                                     [INGEST_LEFT_OUT] = SHOAL_INGEST_LEFT_OUT,
                                                     [INGEST_GONE] = SHOAL_INGEST_GONE,
                                                     [INGEST_NOTE] = SHOAL_INGEST_NOTE };
+    static const enum shoal_note notes[] = { [NOTE_OTHER] = SHOAL_NOTE_OTHER,
+                                             [NOTE_WARNING] = SHOAL_NOTE_WARNING,
+                                             [NOTE_CUT] = SHOAL_NOTE_CUT,
+                                             [NOTE_NO_TEXT] = SHOAL_NOTE_NO_TEXT,
+                                             [NOTE_NO_ORIGINALS] = SHOAL_NOTE_NO_ORIGINALS,
+                                             [NOTE_IGNORED] = SHOAL_NOTE_IGNORED,
+                                             [NOTE_DOWNLOAD] = SHOAL_NOTE_DOWNLOAD };
     const struct ingest_listener *to = arg;
     const struct shoal_ingest_event event = { kinds[e->kind], e->path,
                                               e->text,        e->files_done,
                                               e->files_total, e->text_done,
-                                              e->text_left,   ingest__sums(e->so_far) };
+                                              e->text_left,   ingest__sums(e->so_far),
+                                              notes[e->note] };
     return to->event(to->arg, &event);
 }
 

@@ -81,6 +81,15 @@ static enum shoal_err send_request(struct provider_stream *s, struct provider_pr
     return rc;
 }
 
+/* Providers have no common code for a refusal of tools: Ollama answers 400, OpenRouter 404 and
+ * llama-server 500, and a call that cannot be parsed ends a stream with an error. So the tools are
+ * suspected unless the failure speaks of the key, the load or the way to the provider. */
+static bool may_be_of_tools(const struct provider_stream *s, long status)
+{
+    return s->request->tools.len > 0 && (s->has_failed || status == 400 || status == 404 ||
+                                         status == 422 || status == 500 || status == 501);
+}
+
 static enum shoal_err generate(struct provider_call *call, const struct generator_request *request,
                                const struct generate_listener *listener,
                                struct generate_stats *stats, struct errbuf *why)
@@ -121,9 +130,14 @@ static enum shoal_err generate(struct provider_call *call, const struct generato
     buf_release(&s.held);
     buf_release(&s.event);
     buf_release(&s.line);
-    return rc == SHOAL_OK || s.is_left
-               ? SHOAL_OK
-               : err_receive(why, rc, slice_from_str(err_why(&failure, rc)));
+    if (rc == SHOAL_OK || s.is_left) {
+        return SHOAL_OK;
+    }
+    if (rc != SHOAL_ETOOBIG && err_has_cause(&failure, ERR_CAUSE_NONE) &&
+        may_be_of_tools(&s, x.status)) {
+        (void)err_because(&failure, ERR_CAUSE_TOOLS, rc);
+    }
+    return err_repeat(why, rc, &failure);
 }
 
 static bool take_no_piece(void *arg, struct slice text)

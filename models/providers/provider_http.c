@@ -346,20 +346,16 @@ static bool is_too_long(struct json_value reply, struct slice message)
              json_has_string(error, "type", "exceed_context_size_error")));
 }
 
-/* Appends the error's code and param, on which clients branch, if each is one word. */
-static void tell_members(const struct provider_transfer *t, struct json_value reply, char *out,
-                         size_t size)
+/* Reads a member of the error on which clients branch, if it is one word. */
+static void read_member(const struct provider_transfer *t, struct json_value reply,
+                        const char *name, char out[ERR_MEMBER_MAX + 1])
 {
-    static const char *const members[] = { "code", "param" };
+    char word[QUOTE_MAX + 1];
     struct json_value error = reply;
     (void)json_get(reply, "error", &error);
-    for (size_t i = 0; i < sizeof(members) / sizeof(members[0]); i++) {
-        char word[QUOTE_MAX + 1];
-        const size_t used = strlen(out);
-        redact(t->provider, t->key, json_string_or(error, members[i], ""), word);
-        if (word[0] != '\0' && strlen(word) <= ERR_MEMBER_MAX && strpbrk(word, "; ") == NULL) {
-            (void)snprintf(out + used, size - used, "; %s %.*s", members[i], ERR_MEMBER_MAX, word);
-        }
+    redact(t->provider, t->key, json_string_or(error, name, ""), word);
+    if (strlen(word) <= ERR_MEMBER_MAX && strpbrk(word, "; ") == NULL) {
+        (void)slice_put(out, ERR_MEMBER_MAX + 1, 0, slice_from_str(word));
     }
 }
 
@@ -370,7 +366,7 @@ static enum shoal_err tell_refusal(const struct provider_transfer *t, struct err
     SCOPED(json_free) struct json_doc *doc = NULL;
     struct slice message = buf_slice(&t->refusal);
     char quote[QUOTE_MAX + 1];
-    char members[2 * (ERR_MEMBER_MAX + 16)] = "";
+    struct err_detail detail = { .cause = ERR_CAUSE_NONE };
     char retry[48] = "";
     enum shoal_err rc = code_of(status);
     if (status == 401 || status == 403) {
@@ -381,18 +377,26 @@ static enum shoal_err tell_refusal(const struct provider_transfer *t, struct err
     } else if (json_parse(message, &doc, NULL) == SHOAL_OK) {
         const struct json_value reply = unwrap(json_root(doc));
         (void)find_message(reply, &message);
-        tell_members(t, reply, members, sizeof(members));
+        read_member(t, reply, "code", detail.code);
+        read_member(t, reply, "param", detail.param);
         rc = rc == SHOAL_EINVAL && is_too_long(reply, message) ? SHOAL_ETOOBIG : rc;
     }
     redact(t->provider, t->key, message, quote);
     if (status == 429) {
         const uint64_t told_s = t->http.retry_after_s > 0 ? t->http.retry_after_s : 1;
-        (void)snprintf(retry, sizeof(retry), ERR_WORDS_RETRY "%" PRIu64 " s",
-                       told_s < RETRY_AFTER_S_MAX ? told_s : RETRY_AFTER_S_MAX);
+        detail.retry_after_s = told_s < RETRY_AFTER_S_MAX ? (unsigned)told_s : RETRY_AFTER_S_MAX;
+        (void)snprintf(retry, sizeof(retry), "; retry after %u s", detail.retry_after_s);
     }
-    (void)err_set(why, rc, "provider %s" ERR_WORDS_REFUSAL "%ld%s%s%s%s", t->provider->spec.name,
-                  status, quote[0] != '\0' ? ": " : "", quote, members, retry);
-    return err_receive(why, rc, slice_from_str(err_why(why, rc))); /* as another process would */
+    if (strcmp(detail.code, "content_filter") == 0) {
+        detail.cause = ERR_CAUSE_CONTENT_FILTER;
+    }
+    struct errbuf said = { 0 };
+    (void)err_set(&said, rc, "answers %ld%s%s%s%s%s%s%s", status, quote[0] != '\0' ? ": " : "",
+                  quote, detail.code[0] != '\0' ? "; code " : "", detail.code,
+                  detail.param[0] != '\0' ? "; param " : "", detail.param, retry);
+    detail.quote_len = (unsigned)strlen(said.text);
+    (void)err_set(&said, rc, "provider %s %s", t->provider->spec.name, said.text);
+    return err_receive(why, rc, slice_from_str(said.text), detail);
 }
 
 static enum shoal_err tell_outcome(struct provider_transfer *t, enum http_outcome outcome,

@@ -1,6 +1,5 @@
 #include "models/providers/provider_registry.h"
 
-#include "base/err_cause.h"
 #include "base/job.h"
 #include "base/json/json_body.h"
 #include "base/json/json_codec.h"
@@ -569,7 +568,7 @@ bool provider_registry_has_trouble(struct provider_registry *r, struct errbuf *w
         const struct provider_status *status = &r->entries[i]->status;
         has_trouble = is_live(r->entries[i]) && !status->is_up;
         if (has_trouble && status->trouble[0] != '\0') {
-            (void)err_receive(why, SHOAL_EUNAVAILABLE, slice_from_str(status->trouble));
+            (void)err_set(why, SHOAL_EUNAVAILABLE, "%s", status->trouble);
         } else if (has_trouble) {
             (void)err_set(why, SHOAL_EUNAVAILABLE, "provider %s has not answered yet",
                           status->name);

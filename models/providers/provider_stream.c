@@ -405,6 +405,7 @@ static enum shoal_err take_reply(struct provider_stream *s, struct json_value re
 {
     struct json_value v;
     const enum shoal_err rc = provider__check_reply(s->call->provider, reply, why);
+    s->has_failed = rc != SHOAL_OK;
     if (json_get(reply, "usage", &v) && json_kind(v) == JSON_OBJECT) {
         take_usage(s, v);
     }

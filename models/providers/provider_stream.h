@@ -56,6 +56,7 @@ struct provider_stream {
     uint64_t text_chunks; /* those of them that have carried text */
     uint64_t bytes;
     uint64_t told_prompt_tokens, told_generated_tokens;
+    bool has_failed;         /* An event has told of an error. */
     bool is_done;            /* [DONE] has come. */
     bool is_left;            /* The stream was ended from this side, and stats->finish says why. */
     uint64_t drain_until_ns; /* 0: it is not read on after that */

@@ -1,6 +1,6 @@
 /* The inference call "generate": the router opens a stream at a worker and asks for its pieces
  * until the text ends. If the worker is lost, the next one is told what has been said so far. */
-#include "base/err_cause.h"
+#include "base/err_json.h"
 #include "base/json/json_codec.h"
 #include "base/json/json_literal.h"
 #include "base/json/json_members.h"
@@ -96,7 +96,8 @@ static enum shoal_err take_end(struct generation_stream *s, struct json_value v,
     if (!json_get_string(v, "error", &error)) {
         return SHOAL_OK;
     }
-    const enum shoal_err rc = err_receive(why, err_from_number(json_u32_or(v, "code", 0)), error);
+    const enum shoal_err rc = err_receive(why, err_from_number(json_u32_or(v, "code", 0)), error,
+                                          err_detail_of(v));
     return s->stats->is_at_provider ? rc : err_prefix(why, rc, "generator %s", s->route->worker);
 }
 

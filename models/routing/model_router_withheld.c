@@ -52,8 +52,7 @@ static bool blame_pins(const struct model_router *router, uint64_t usable, const
     if (failed != NULL) {
         (void)err_set(why, SHOAL_EUNAVAILABLE, "%s; worker %s could not take %s",
                       err_why(why, SHOAL_EUNAVAILABLE), failed->name, failed->facts.order_trouble);
-        const enum err_cause cause = err_cause_of_text(slice_from_str(failed->facts.order_trouble));
-        (void)err_because(why, cause, SHOAL_EUNAVAILABLE);
+        (void)err_because(why, failed->facts.order_cause, SHOAL_EUNAVAILABLE);
     }
     return true;
 }

@@ -305,7 +305,7 @@ static enum shoal_err load_model(struct model_cache *cache, struct model_cache_s
     if (rc != SHOAL_OK) {
         const uint64_t ms = lacks_parts ? MODEL_CACHE_SPLIT_RETRY_MS : MODEL_CACHE_RETRY_MS;
         m->retry_ns = now_ns(cache) + ms * UINT64_C(1000000);
-        (void)err_prefix(&m->why, rc, "%s" ERR_WORDS_NOT_LOADED, m->file.name);
+        (void)err_prefix(&m->why, rc, "%s cannot be loaded", m->file.name);
         m->why.detail.cause = ERR_CAUSE_MODEL_FAILED;
         log_error("model cannot be loaded", LOG_ERR(rc, &m->why));
         return refuse_for(m, why);

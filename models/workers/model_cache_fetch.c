@@ -15,8 +15,7 @@
 void model_cache__set_fetch_state(struct model_cache_slot *m, const char *state)
 {
     (void)snprintf(m->fetch, sizeof(m->fetch), "%s", state);
-    (void)err_set(&m->why, SHOAL_EUNAVAILABLE, "%s" ERR_WORDS_MODEL_COMING "%s", m->file.name,
-                  state);
+    (void)err_set(&m->why, SHOAL_EUNAVAILABLE, "%s is not ready yet: %s", m->file.name, state);
     m->why.detail.cause = ERR_CAUSE_MODEL_COMING;
 }
 
@@ -161,7 +160,7 @@ static enum shoal_err pull(struct model_cache *cache, struct model_cache_slot *m
         model_cache__set_fetch_state(m, "another process is fetching it");
     } else if (rc != SHOAL_ECANCELED) {
         model_cache__set_fetch_state(m, PULL_GIVEN_UP);
-        (void)err_set(&m->why, SHOAL_EUNAVAILABLE, "%s" ERR_WORDS_NOT_FETCHED "%s", m->file.name,
+        (void)err_set(&m->why, SHOAL_EUNAVAILABLE, "%s cannot be fetched: %s", m->file.name,
                       err_why(&why, rc));
         m->why.detail.cause = ERR_CAUSE_MODEL_FAILED;
     }

@@ -1,5 +1,6 @@
 #include "models/workers/model_worker_generate.h"
 
+#include "base/err_json.h"
 #include "base/json/json_codec.h"
 #include "base/json/json_literal.h"
 #include "base/mem.h"
@@ -68,12 +69,13 @@ static void put_stats(struct json_writer *w, const void *stats)
 }
 
 void generation_push_end(struct stream *stream, const struct generate_stats *stats,
-                         enum shoal_err rc, const char *error)
+                         enum shoal_err rc, const struct errbuf *why)
 {
     /* A cancelled stream drops the piece. */
     (void)push(stream, JSON_KVS(KV_BY(NULL, put_stats, stats),
                                 KV_IF(rc != SHOAL_OK, KV("code", (uint64_t)rc)),
-                                KV_IF(rc != SHOAL_OK, KV("error", slice_from_str(error)))));
+                                KV_IF(rc != SHOAL_OK, KV("error", err_why(why, rc))),
+                                KV_IF(rc != SHOAL_OK, err_detail_members(&why->detail))));
     stream_finish(stream);
 }
 
@@ -118,7 +120,9 @@ static void on_end(void *arg, const struct generation_end *end)
                                     .accepted_tokens = end->accepted_tokens,
                                     .queued_ns = end->queued_ns };
     (void)snprintf(stats.finish, sizeof(stats.finish), "%s", finishes[end->finish]);
-    generation_push_end(run->stream, &stats, end->rc, end->why);
+    struct errbuf why = { 0 };
+    (void)err_set(&why, end->rc, "%s", end->why != NULL ? end->why : "");
+    generation_push_end(run->stream, &stats, end->rc, &why);
     model_cache_release(run->model_cache, &run->handle);
     mem_free(run);
 }

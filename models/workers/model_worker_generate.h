@@ -31,6 +31,6 @@ SHOAL_MUST_CHECK enum shoal_err generation_open(const struct generation_config *
 struct generate_listener generation_listener(struct stream *stream);
 /* Sends the last piece and finishes the stream. */
 void generation_push_end(struct stream *stream, const struct generate_stats *stats,
-                         enum shoal_err rc, const char *error);
+                         enum shoal_err rc, const struct errbuf *why);
 
 #endif

@@ -84,6 +84,7 @@ void worker_orders_tell(struct worker_orders *orders, struct worker_facts *facts
         (void)err_set(&trouble, orders->rc, "%s: %s", orders->order.model,
                       err_why(&orders->why, orders->rc));
         memcpy(facts->order_trouble, trouble.text, sizeof(facts->order_trouble));
+        facts->order_cause = orders->why.detail.cause;
         memcpy(facts->failed_model, orders->order.model, sizeof(facts->failed_model));
     }
 }

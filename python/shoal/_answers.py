@@ -147,7 +147,7 @@ def _explained(connection: Connection, collection: str) -> Iterator[None]:
     try:
         yield
     except NotFound as error:
-        if f"`{collection}` doesn't exist" in str(error):
+        if error.cause == "collection_missing":
             place = (
                 connection.url.removeprefix(FILE)
                 if connection.url.startswith(FILE)

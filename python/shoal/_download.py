@@ -14,8 +14,8 @@ from typing import Any, Self
 from ._library import is_canceled
 from .errors import Error, Unavailable
 
-#: The words of a refusal while a model is fetched (slm/hub/pull.h). Nothing was done then.
-UNDER_WAY = " is not ready yet: "
+#: The cause of a refusal while a model is fetched. Nothing was done then.
+UNDER_WAY = "model_downloading"
 #: Two states of a model in the status.
 WAITING, FAILED = "waiting to be fetched", "failed"
 LOOK_S = 0.25
@@ -55,17 +55,11 @@ class Progress:
             say(text)
             self._step, self._shown_at = step, now
 
-    def show_refusal(self, why: str) -> bool:
-        """Shows the state that a refusal tells. False if it is about no model on its way."""
-        before, found, state = why.partition(UNDER_WAY)
-        if found:
-            self.show(f"{before.split()[-1]}: {state}")
-        return bool(found)
-
     def wait_after(self, error: Unavailable) -> None:
         """Pauses before the next try if a model is on its way; raises any other error."""
-        if not self.show_refusal(str(error)):
+        if error.cause != UNDER_WAY:
             raise error
+        self.show(str(error))
         time.sleep(LOOK_S)
 
     def __enter__(self) -> Self:

@@ -19,16 +19,7 @@ from .results import Ingested, Progress
 
 # Kinds of events (shoal.h).
 PROGRESS, FAILED = 0, 1
-#: A note about a file begins with this if the embedder has cut its passages (sync/send.c).
-CUT = "the embedder has cut "
-#: It begins with this if the file is not stored, for lack of a text.
-NO_TEXT = "it has no text"
-#: It begins with this if the reader has left something out (shoal.h).
-WARNING = "warning: "
-#: A note about what patterns have left out of the folders begins with this (sync/selection.c).
-IGNORED = "left out "
-#: A note begins with this if the collection does not take originals (sync/send.c).
-NOT_KEPT = "no originals are kept"
+WARNING, CUT, NO_TEXT, NO_ORIGINALS, IGNORED, DOWNLOAD = range(1, 7)  # enum shoal_note
 KEEP_ORIGINALS, DEFER = 1, 2  # enum shoal_ingest_flag
 
 #: Whether there is a progress bar, or a function that is called instead. None: if somebody looks.
@@ -108,23 +99,23 @@ def run(
             for event in events:
                 if event.kind == FAILED:
                     problems[event.path] = event.text
-                elif event.text.startswith(WARNING):
-                    text = event.text[len(WARNING) :]
+                elif event.note == WARNING:
+                    text = event.text.removeprefix("warning: ")
                     unread.setdefault(event.path, []).append(text)
                     warnings.warn(f"{event.path}: {text}", stacklevel=4)
-                elif event.text.startswith((CUT, NO_TEXT) if is_add else CUT):
+                elif event.note == CUT or (event.note == NO_TEXT and is_add):
                     warnings.warn(f"{event.path}: {event.text}", stacklevel=4)
-                elif event.text.startswith(NOT_KEPT):
+                elif event.note == NO_ORIGINALS:
                     warnings.warn(event.text, stacklevel=4)
-                elif not event.path and event.text.startswith(IGNORED):
+                elif event.note == IGNORED:
                     ignored.append(event.text.replace("; --include ", "; include=")
                                    .replace(", --include ", ", include="))
                 elif event.kind == PROGRESS and bar is not None:
                     event.show(bar)
                 elif event.kind == PROGRESS and callable(progress):
                     progress(event.progress)
-                elif progress is not False or is_add:
-                    download.show_refusal(event.text)
+                elif event.note == DOWNLOAD and (progress is not False or is_add):
+                    download.show(event.text)
     finally:
         events.cancel()
     sums = events.result()
@@ -154,7 +145,7 @@ class _Told:
     """An event of an ingest, copied: the original lives as long as the call that brings it."""
 
     def __init__(self, event: _library.IngestEvent) -> None:
-        self.kind = int(event.kind)
+        self.kind, self.note = int(event.kind), int(event.note)
         self.path = os.fsdecode(event.path or b"")
         self.text = (event.text or b"").decode(errors="replace")
         self.done, self.left = int(event.text_done), int(event.text_left)

@@ -174,7 +174,12 @@ class IngestEvent(ctypes.Structure):
         ("text_done", c_uint64),
         ("text_left", c_uint64),
         ("so_far", Ingested),
+        ("note", c_int),
     ]
+
+
+class LastError(ctypes.Structure):
+    _fields_ = [("cause", c_char_p), ("retry_after_s", c_uint32)]
 
 
 OnAnswer = ctypes.CFUNCTYPE(c_bool, c_void_p, c_char_p)
@@ -186,6 +191,7 @@ Why = c_char * WHY_MAX
 # The functions that are used here; each gives a status but those that free.
 SIGNATURES: dict[str, tuple[Any, list[Any]]] = {
     "shoal_version": (c_char_p, []),
+    "shoal_last_error": (LastError, []),
     "shoal_open": (c_int, [c_char_p, POINTER(Options), POINTER(Handle), Why]),
     "shoal_share": (c_int, [Handle, c_uint32, POINTER(Handle), Why]),
     "shoal_acting_for": (c_int, [Handle, POINTER(User), POINTER(Handle), Why]),
@@ -282,9 +288,11 @@ def _load_copy() -> None:
 
 
 def check(status: int, why: ctypes.Array[c_char]) -> None:
-    """Raises what a call of libshoal failed with."""
+    """Raises what a call of libshoal failed with, on the thread that has made the call."""
     if status != 0:
-        raise errors.of(status, why.value.decode(errors="replace"))
+        last = lib.shoal_last_error()
+        said = why.value.decode(errors="replace")
+        raise errors.of(status, said, last.cause.decode(), last.retry_after_s)
 
 
 def text(value: str | None) -> bytes | None:

@@ -2,17 +2,13 @@
 
 from __future__ import annotations
 
-import re
-
-#: NNG and the events of a stream carry an error as a code and a sentence, which ends with the time
-#: to wait: limit/print.c, ERR_WORDS_RETRY of base/err_cause.h, and the form of Qdrant.
-_WAIT = re.compile(r"(?:; repeat in|; retry after|\. Retry after) (\d+) ?s$")
-
 
 class Error(Exception):
     """The base of all errors of Shoal. ``code`` is a number of ``enum shoal_status`` (shoal.h)."""
 
     code: int = 0
+    #: A word that says more than the class, such as ``"model_downloading"``, if there is one.
+    cause: str | None = None
 
 
 class InvalidRequest(Error, ValueError):
@@ -66,10 +62,11 @@ BY_CODE: dict[int, type[Error]] = {
 }
 
 
-def of(code: int, why: str) -> Error:
-    """The exception for a status of libshoal and its sentence."""
+def of(code: int, why: str, cause: str = "", retry_after: int = 0) -> Error:
+    """The exception for a status of libshoal, with its sentence and its details."""
     error = BY_CODE.get(code, Error)(why)
     error.code = code
-    if isinstance(error, Unavailable) and (wait := _WAIT.search(why)):
-        error.retry_after = int(wait[1])
+    error.cause = cause or None
+    if isinstance(error, Unavailable):
+        error.retry_after = retry_after or None
     return error

@@ -1,4 +1,5 @@
 #include "rag/answer/answer.h"
+#include "base/err_json.h"
 #include "limit/money.h"
 #include "rag/answer/annotation.h"
 #include "text/hit_text.h"
@@ -278,6 +279,7 @@ static const struct json_key error_keys[] = {
     { JSON_FIELD("code", struct answer_event, code),
       .description = "The error's code, as in an error reply." },
     { JSON_FIELD("message", struct answer_event, message), .description = "What went wrong." },
+    { JSON_FIELD_AS(NULL, struct answer_event, detail, err_public_type) },
 };
 static const struct json_type error_type = { JSON_OBJECT_TYPE(struct answer_event, error_keys) };
 

@@ -137,6 +137,7 @@ struct answer_event {
     struct slice token;          /* ANSWER_TOKEN: the next piece of the text */
     struct tool_call call;       /* ANSWER_TOOL */
     const char *code, *message;  /* ANSWER_ERROR */
+    struct err_detail detail;    /* ANSWER_ERROR */
 };
 
 /* Tells whether a front that must be brief shows this source of a whole answer. It leaves out what

@@ -1,4 +1,5 @@
 #include "rag/ask/ask.h"
+#include "base/err_cause.h"
 #include "rag/tables/unit_column.h"
 
 #include "base/scan.h"
@@ -558,9 +559,12 @@ enum shoal_err ask_run(struct gateway *g, struct document_progress *ingests,
     buf_init(&a->text, ANSWER_BYTES_MAX);
     const enum shoal_err rc = answer_question(a, &begun, why);
     if (rc != SHOAL_OK && begun) {
+        struct errbuf told = { 0 };
+        (void)err_repeat(&told, rc, why);
         answer__emit(a, (struct answer_event){ .kind = ANSWER_ERROR,
                                                .code = err_word(rc),
-                                               .message = err_why(why, rc) });
+                                               .message = told.text,
+                                               .detail = told.detail });
     }
     buf_release(&a->text);
     return rc;

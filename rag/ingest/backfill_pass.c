@@ -358,8 +358,8 @@ void backfill_pass_step(struct backfill_pass *p, uint32_t len, size_t passes)
     if (c != NULL && p->ticket.len > 0 && !p->is_urgent &&
         (p->written > 0 || p->problem.code != SHOAL_OK)) {
         const uint64_t each_ns = p->written == 0 ? 0 : p->busy_ns * passes / p->written;
-        backlog_report(p->gateway, p->collection, collection_owner(c), each_ns, p->problem.text);
-        backlog_report(p->gateway, p->collection, SLICE_LIT(""), each_ns, p->problem.text);
+        backlog_report(p->gateway, p->collection, collection_owner(c), each_ns, &p->problem);
+        backlog_report(p->gateway, p->collection, SLICE_LIT(""), each_ns, &p->problem);
     }
     collection_unref(c);
     arena_release(&arena);

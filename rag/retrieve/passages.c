@@ -431,6 +431,7 @@ static enum shoal_err embed_question(struct gateway *g, struct hybrid_search *s,
     (void)err_prefix(why, rc, "this search went by words alone");
     out->backlog.problem.data = arena_strndup(s->ctx->arena, why->text, strlen(why->text));
     out->backlog.problem.len = strlen(why->text);
+    out->backlog.cause = why->detail.cause;
     err_clear(why);
     return out->backlog.problem.data == NULL ? SHOAL_ENOMEM : SHOAL_OK;
 }

@@ -89,10 +89,7 @@ static enum shoal_err add_index(struct gateway *g, const struct collection *c,
                                 const struct query_context *ctx, struct slice field,
                                 const char *definition, struct errbuf *why)
 {
-    uint64_t retry_after_s = 0;
-    const struct strict_request request = {
-        .collection = c, .ctx = ctx, .retry_after_s = &retry_after_s, .why = why
-    };
+    const struct strict_request request = { .collection = c, .ctx = ctx, .why = why };
     TRY(strict_hold_index(request, field));
     char text[256];
     const int len = snprintf(text, sizeof(text), "{\"field_name\": \"%.*s\", \"field_schema\": %s}",

@@ -91,8 +91,7 @@ static enum shoal_err run(const struct document_store *s, const char *operation,
     const enum shoal_err rc = admit_and_run(&call, &caller);
     service_finish(&call.base, service_status(rc));
     if (rc != SHOAL_OK) {
-        (void)err_repeat(why, rc, &call.base.why);
-        return err_because(why, call.base.why.detail.cause, rc);
+        return err_repeat(why, rc, &call.base.why);
     }
     return reply != NULL ? json_parse(buf_slice(&text), reply, why) : SHOAL_OK;
 }

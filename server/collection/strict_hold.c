@@ -50,8 +50,7 @@ static enum shoal_err check_timeout(const struct holding *h)
 /* The last of all checks: who is refused for another reason has cost nothing. */
 static enum shoal_err take(const struct holding *h, enum strict_rate rate, uint64_t cost)
 {
-    return strict_mode_take(h->mode, rate, cost, clock_mono_ns(h->of.ctx->clock),
-                            h->of.retry_after_s, h->of.why);
+    return strict_mode_take(h->mode, rate, cost, clock_mono_ns(h->of.ctx->clock), h->of.why);
 }
 
 /* --- filters ---------------------------------------------------------------------------------- */

@@ -20,8 +20,7 @@
 struct strict_request {
     const struct collection *collection;
     const struct query_context *ctx;
-    uint64_t timeout_s;      /* 0: none was asked for */
-    uint64_t *retry_after_s; /* out; 0: it will never pass */
+    uint64_t timeout_s; /* 0: none was asked for */
     struct errbuf *why;
 };
 

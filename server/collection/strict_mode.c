@@ -31,10 +31,9 @@ static enum shoal_err make_rate(uint64_t per_minute, struct limiter **out, struc
 }
 
 enum shoal_err strict_mode_take(const struct strict_mode *s, enum strict_rate rate, uint64_t cost,
-                                uint64_t now_ns, uint64_t *retry_after_s, struct errbuf *why)
+                                uint64_t now_ns, struct errbuf *why)
 {
     struct limit_decision d;
-    *retry_after_s = 0;
     if (s->rates[rate] == NULL) {
         return SHOAL_OK;
     }
@@ -44,9 +43,8 @@ enum shoal_err strict_mode_take(const struct strict_mode *s, enum strict_rate ra
     if (rc != SHOAL_OK || d.allowed) {
         return rc;
     }
-    *retry_after_s = limit_retry_after_s(&d);
     return refuse_rate(why, rate == STRICT_WRITES, cost, (double)d.statuses[0].remaining,
-                       *retry_after_s);
+                       limit_retry_after_s(&d));
 }
 
 /* --- life ------------------------------------------------------------------------------------- */

@@ -44,9 +44,9 @@ SCOPE_POINTER(struct strict_mode, strict_mode_free);
 SHOAL_MUST_CHECK enum shoal_err strict_mode_hold(const struct strict_mode *s,
                                                  enum strict_limit limit, uint64_t value,
                                                  const char *name, struct errbuf *why);
-/* Takes a cost from the minute's. SHOAL_ELIMITED, with the time to wait; 0: it will never pass. */
+/* Takes a cost from the minute's. SHOAL_ELIMITED, with a retry time if it can ever pass. */
 SHOAL_MUST_CHECK enum shoal_err strict_mode_take(const struct strict_mode *s, enum strict_rate rate,
                                                  uint64_t cost, uint64_t now_ns,
-                                                 uint64_t *retry_after_s, struct errbuf *why);
+                                                 struct errbuf *why);
 
 #endif

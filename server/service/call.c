@@ -220,7 +220,6 @@ struct strict_request call_strict(struct call *call)
                                                                      : call->collection,
                                     .ctx = &call->ctx,
                                     .timeout_s = call->options.timeout_s,
-                                    .retry_after_s = &call->retry_after_s,
                                     .why = &call->why };
 }
 

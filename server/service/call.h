@@ -105,7 +105,6 @@ struct call {
     struct query_coverage coverage; /* told beside the reply if any shard was asked */
     uint64_t truncated;          /* texts that a model has not read whole; told beside the reply */
     const char *warning;         /* in the arena, and told beside the reply; may be NULL */
-    uint64_t retry_after_s;      /* told beside a refusal that passes by itself */
     struct limit_decision *told; /* about limits that were asked for others; may be NULL */
     uint64_t reply_bytes;
     bool is_streaming; /* Events were sent, so the call cannot be run again. */

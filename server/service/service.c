@@ -389,9 +389,6 @@ static enum shoal_err run_in_budget(struct call *call, service_work_fn *work)
         cost_tally_add(call->service->config.costs, service_payer(call),
                        call->ctx.used->money - cost_before);
     }
-    if (rc == SHOAL_ELIMITED && call->retry_after_s == 0) {
-        call->retry_after_s = call->why.detail.retry_after_s;
-    }
     budget_add_work(call->ctx.budget, stats.work, stats.points);
     budget_leave(call->ctx.budget, call->reply_bytes, !call->is_deferred);
     call->ctx.stats = NULL;

@@ -1,5 +1,6 @@
-/* Causes travel with an error, and are found in the words that the releases send. */
-#include "base/err_cause.h"
+/* Causes travel with an error. They are never found in its text. */
+#include "base/err_json.h"
+#include "base/scope.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -25,57 +26,72 @@ static void test_a_cause_lasts_until_the_next_error(void **state)
     assert_false(err_has_cause(NULL, ERR_CAUSE_TOOLS));
 }
 
-static void test_the_words_of_the_releases_are_translated(void **state)
+static void test_no_text_gives_a_cause_or_a_retry_time(void **state)
 {
     (void)state;
-    static const struct {
-        const char *text;
-        enum err_cause cause;
-    } cases[] = {
-        { "worker w: toolace cannot be fetched: no route", ERR_CAUSE_MODEL_FAILED },
-        { "small cannot be loaded: it is cut short", ERR_CAUSE_MODEL_FAILED },
-        { "small is not ready yet: fetching 3 of 90 MB", ERR_CAUSE_MODEL_COMING },
-        { "Format error in JSON body: unknown key \"highlight\"", ERR_CAUSE_UNKNOWN_HIGHLIGHT },
-        { "documents[0]: unknown key \"reader\"", ERR_CAUSE_UNKNOWN_READER },
-        { "documents[0]: unknown key \"readers\"", ERR_CAUSE_NONE },
-        { "document type \"text/vnd.shoal.blocks\" is not known; use", ERR_CAUSE_UNKNOWN_BLOCKS },
-        { "provider p answers 500: Tools need --jinja", ERR_CAUSE_TOOLS },
-        { "provider p answers 400: no; code content_filter", ERR_CAUSE_CONTENT_FILTER },
-        { "", ERR_CAUSE_NONE },
+    static const char *const texts[] = {
+        "Collection `tools` doesn't exist!",
+        "my notes is not ready yet: a title",
+        "provider p answers 429: slow; code content_filter; param p; retry after 7 s",
     };
-    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+    for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++) {
         struct errbuf why = { 0 };
-        assert_int_equal(err_receive(&why, SHOAL_EBUSY, slice_from_str(cases[i].text)),
+        const struct err_detail none = { 0 };
+        assert_int_equal(err_receive(&why, SHOAL_EBUSY, slice_from_str(texts[i]), none),
                          SHOAL_EBUSY);
-        assert_string_equal(why.text, cases[i].text);
-        assert_int_equal(why.detail.cause, cases[i].cause);
+        assert_string_equal(why.text, texts[i]);
+        assert_true(err_has_cause(&why, ERR_CAUSE_NONE));
+        assert_int_equal(why.detail.retry_after_s, 0);
     }
-    assert_int_equal(err_receive(NULL, SHOAL_EBUSY, SLICE_LIT("tool")), SHOAL_EBUSY);
 }
 
-static void test_a_refusal_keeps_its_details_on_the_way_up(void **state)
+static void test_details_stay_on_the_way_up(void **state)
 {
     (void)state;
     struct errbuf sent = { 0 };
     struct errbuf why = { 0 };
-    const char *quote =
-        " answers 429: slow; code no more; code quota; param model; retry after 7 s";
-    (void)err_set(&sent, SHOAL_ELIMITED, "provider p%s", quote);
-    (void)err_receive(&sent, SHOAL_ELIMITED, slice_from_str(sent.text));
+    (void)err_because(&sent, ERR_CAUSE_TOOLS, err_set_later(&sent, SHOAL_ELIMITED, "slow", 7));
     (void)err_prefix(&sent, SHOAL_ELIMITED, "alias a");
     assert_int_equal(err_repeat(&why, SHOAL_EBUSY, &sent), SHOAL_EBUSY);
+    assert_string_equal(why.text, "alias a: slow; repeat in 7 s");
     assert_int_equal(why.detail.retry_after_s, 7);
-    assert_string_equal(why.detail.code, "quota");
-    assert_string_equal(why.detail.param, "model");
-    assert_string_equal(why.text + strlen(why.text) - why.detail.quote_len, quote);
+    assert_true(err_has_cause(&why, ERR_CAUSE_TOOLS));
+}
+
+static struct err_detail detail_of(const char *json)
+{
+    SCOPED(json_free) struct json_doc *doc = NULL;
+    assert_int_equal(json_parse(slice_from_str(json), &doc, NULL), SHOAL_OK);
+    return err_detail_of(json_root(doc));
+}
+
+static void test_clients_get_the_cause_and_the_retry_time(void **state)
+{
+    (void)state;
+    const struct err_detail detail = { ERR_CAUSE_MODEL_COMING, 9, 3, "quota", "model" };
+    SCOPED(buf_release) struct buf json = buf_make(ERRBUF_TEXT_MAX);
+    assert_int_equal(JSON_BUILD(&json, err_public_members(&detail)), SHOAL_OK);
+    assert_string_equal(buf_cstr(&json), "{\"cause\":\"model_downloading\",\"retry_after_s\":3}");
+    assert_int_equal(detail_of(buf_cstr(&json)).cause, ERR_CAUSE_MODEL_COMING);
+}
+
+static void test_what_a_later_version_adds_is_skipped(void **state)
+{
+    (void)state;
+    const struct err_detail detail = detail_of("{\"cause\":\"new\",\"x\":1,\"retry_after_s\":4}");
+    assert_int_equal(detail.cause, ERR_CAUSE_NONE);
+    assert_int_equal(detail.retry_after_s, 4);
+    assert_int_equal(detail_of("{\"cause\":7}").cause, ERR_CAUSE_NONE);
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_cause_lasts_until_the_next_error),
-        cmocka_unit_test(test_a_refusal_keeps_its_details_on_the_way_up),
-        cmocka_unit_test(test_the_words_of_the_releases_are_translated),
+        cmocka_unit_test(test_no_text_gives_a_cause_or_a_retry_time),
+        cmocka_unit_test(test_details_stay_on_the_way_up),
+        cmocka_unit_test(test_clients_get_the_cause_and_the_retry_time),
+        cmocka_unit_test(test_what_a_later_version_adds_is_skipped),
     };
     return cmocka_run_group_tests_name("err_cause", tests, NULL, NULL);
 }

@@ -297,7 +297,7 @@ def refusal(status, code, **fields):
         ([refusal(429, "insufficient_quota", Retry_After=60)], "insufficient_quota"),
         ([refusal(400, "content_filter")], "content_filter"),
         ([refusal(400, "context_length_exceeded")] * 4, "context_length_exceeded"),
-        ([refusal(501, "absent")], "501"),
+        ([refusal(501, "absent")] * 2, "501"),  # with tools, and without
         ([stream(chunk("stop"), DONE)], "empty text"),
         ([stream(chunk("content_filter"), DONE)], "content filter"),
         ([stream(chunk(content="The ladder is kept"), chunk("length"), DONE)], "limit"),

@@ -1,7 +1,6 @@
 /* shoal ask */
 #include "client/cli/answers/ask.h"
 
-#include "base/err_cause.h"
 #include "base/mem.h"
 #include "base/scan.h"
 #include "client/cli/core/command.h"
@@ -37,8 +36,7 @@ enum shoal_err ask_send(const struct cli *cli, const struct json_kv *question,
     const uint32_t flags = (config_bool(cli->options, "trace") ? SHOAL_ASK_TRACE : 0U) |
                            (config_is_set(cli->options, "timeout") ? SHOAL_ASK_DEADLINE : 0U);
     const int status = shoal_ask(cli->db, cli->words[0], body.data, flags, event, arg, text);
-    return status == SHOAL_E_OK ? SHOAL_OK
-                                : err_receive(why, (enum shoal_err)status, slice_from_str(text));
+    return status == SHOAL_E_OK ? SHOAL_OK : err_set(why, (enum shoal_err)status, "%s", text);
 }
 
 /* --- citations -------------------------------------------------------------------------------- */

@@ -120,7 +120,7 @@ static enum shoal_err judge_rest(struct folder_waiter *w, struct json_value sour
     const double originals = cli_number(source, "originals");
     const double now_s = progress_seconds(&w->progress);
     const bool has_problem = json_copy_string(backlog, "problem", problem, sizeof(problem));
-    const enum err_cause cause = err_cause_of_text(slice_from_str(problem));
+    const enum err_cause cause = err_cause_from_word(cli_text(backlog, "cause", ""));
     const bool is_away = has_problem && !(w->wait->has_fetched && cause == ERR_CAUSE_MODEL_COMING);
     const bool waits_for_vectors = w->wait->wants_vectors && pending > 0 && !is_away;
     const double rest_s = scans * SCAN_SECONDS + pending * PASSAGE_SECONDS;

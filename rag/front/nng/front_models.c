@@ -148,7 +148,7 @@ static void run(void *arg)
     if (rc != SHOAL_OK) {
         (void)snprintf(stats.finish, sizeof(stats.finish), "failed");
     }
-    generation_push_end(p->stream, &stats, rc, err_why(&why, rc));
+    generation_push_end(p->stream, &stats, rc, &why);
     arena_release(&arena);
     json_free(doc);
     mem_free(p);

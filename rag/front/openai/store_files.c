@@ -396,7 +396,6 @@ enum shoal_err store_files_add(struct call *call, struct slice store,
         one.base.cleanups = NULL;
         rc = add(&one.base, &a.link, files->list[i]);
         call->why = one.base.why;
-        call->retry_after_s = one.base.retry_after_s;
         call_release(&one.base);
         TRY(rc);
     }

@@ -69,7 +69,6 @@ static enum shoal_err run(struct call *call, const char *operation, struct slice
     if (rc == SHOAL_ENOTFOUND) { /* It is not the model that is missing. */
         call->why.about = ERR_ABOUT_REQUEST;
     }
-    call->retry_after_s = sub->retry_after_s;
     call->warning = call->warning != NULL ? call->warning : sub->warning;
     return rc;
 }

@@ -7,6 +7,7 @@
 #include "rag/backlog.h"
 #include "rag/parts.h"
 #include "rag/service/documents/source_reads.h"
+#include "server/catalog/refusals.h"
 #include "server/catalog/settings_access.h"
 #include "server/catalog/settings_member.h"
 #include "server/directory/record_change.h"
@@ -43,8 +44,7 @@ static enum shoal_err look_up(struct call *call, struct named_source *s)
     TRY_ALLOC(s->map);
     s->collection = catalog_map_resolve(s->map, call->names[0]);
     if (s->collection == NULL) {
-        return err_set(&call->why, SHOAL_ENOTFOUND, "Collection `%.*s` doesn't exist!",
-                       (int)call->names[0].len, call->names[0].data);
+        return refuse_no_collection(&call->why, call->names[0]);
     }
     if (name.len == 0 || name.len > SOURCE_NAME_MAX || memchr(name.data, '/', name.len) != NULL) {
         return err_set(&call->why, SHOAL_EVALIDATION,

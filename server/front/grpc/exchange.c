@@ -4,6 +4,7 @@
 #include "server/front/grpc/exchange.h"
 
 #include "base/bytes.h"
+#include "base/err_cause.h"
 #include "base/scope.h"
 #include "server/front/grpc/decode.h"
 #include "server/front/grpc/encode.h"
@@ -67,11 +68,18 @@ void grpc_exchange_release(struct grpc_exchange *x)
 }
 
 /* The application counts and logs the refusal, whether it has admitted the call or not. */
-static void refuse(struct grpc_exchange *x, enum shoal_err code, const char *text)
+static void refuse_for(struct grpc_exchange *x, const struct errbuf *why)
 {
     const struct http_app *app = &limits_of(x)->app;
-    app->refuse(app->arg, &x->req, &x->res, service_status(code), code, text);
+    app->refuse(app->arg, &x->req, &x->res, service_status(why->code), why);
     grpc_status_of_response(x);
+}
+
+static void refuse(struct grpc_exchange *x, enum shoal_err code, const char *text)
+{
+    struct errbuf why = { 0 };
+    (void)err_set(&why, code, "%s", text);
+    refuse_for(x, &why);
 }
 
 static void refuse_size(struct grpc_exchange *x)
@@ -447,7 +455,6 @@ static bool must_wait(const struct grpc_exchange *x)
 
 static void submit(struct grpc_exchange *x)
 {
-    char text[80] = "the server is stopping";
     struct pool *pool = http_guest_pool(x->config->http, x->lane);
     x->job = (struct pool_job){ .turn.flow = x->req.flow, .run = run_job, .arg = x };
     const enum shoal_err rc = must_wait(x) ? pool_submit_at(pool, &x->job, x->req.begin_at_ns)
@@ -455,12 +462,14 @@ static void submit(struct grpc_exchange *x)
     if (rc == SHOAL_OK) {
         return;
     }
-    if (rc != SHOAL_ECANCELED) {
-        (void)snprintf(text, sizeof(text),
-                       "too many requests wait already; repeat in %" PRIu64 " s",
-                       pool_retry_after_s(pool, x->req.flow));
+    struct errbuf why = { 0 };
+    if (rc == SHOAL_ECANCELED) {
+        (void)err_set(&why, rc, "the server is stopping");
+    } else {
+        (void)err_set_later(&why, rc, "too many requests wait already",
+                            pool_retry_after_s(pool, x->req.flow));
     }
-    refuse(x, rc, text);
+    refuse_for(x, &why);
     x->done(x);
 }
 

@@ -1,6 +1,6 @@
 #include "server/front/http/error.h"
 
-#include "base/err_cause.h"
+#include "base/err_json.h"
 #include "base/json/json_literal.h"
 #include "base/utf8.h"
 
@@ -108,11 +108,10 @@ enum shoal_err rest_error_print(struct buf *out, enum shoal_err code, const stru
     SCOPED(buf_release) struct buf place = buf_make(ERRBUF_TEXT_MAX);
     rest_error_text(&text, code, why, true);
     rest_error_place(&place, why);
-    const bool lacks_shard = err_has_cause(why, ERR_CAUSE_SHARD_MISSING);
     const enum shoal_err rc = JSON_BUILD(
         out,
         KV_OBJECT("status", KV("error", buf_slice(&text)), KV("code", err_word(code)),
-                  KV_IF(lacks_shard, KV("cause", "shard_missing")),
+                  err_public_members(&why->detail),
                   KV_IF(place.len > 0, KV("at", buf_slice(&place)))),
         KV("time", seconds));
     TRY(text.failed);

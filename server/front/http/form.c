@@ -1,5 +1,6 @@
 #include "server/front/http/form.h"
 
+#include "base/err_json.h"
 #include "base/json/json_literal.h"
 #include "server/front/http/error.h"
 #include "server/front/http/trace.h"
@@ -101,8 +102,8 @@ enum shoal_err rest_form_event(enum route_form form, struct buf *out, enum shoal
         return JSON_BUILD(out, KV("error", text));
     }
     if (form != ROUTE_OPENAI) {
-        return JSON_BUILD(out, KV("type", "error"), KV("code", err_word(code)),
-                          KV("message", text));
+        return JSON_BUILD(out, KV("type", "error"), KV("code", err_word(code)), KV("message", text),
+                          err_public_members(&why->detail));
     }
     const struct slice param = slice_from_str(why->detail.param);
     const struct slice told = slice_from_str(why->detail.code);
@@ -220,7 +221,17 @@ void rest_add_limit_fields(struct rest_call *call)
         add_decision(call->res, call->base.arena, call->form, &call->base.ctx.budget->told);
     }
     add_decision(call->res, call->base.arena, call->form, call->base.told);
-    if (call->base.retry_after_s > 0) {
-        add_number(call->res, call->base.arena, "Retry-After", call->base.retry_after_s, "");
+}
+
+void rest_add_retry_field(struct rest_call *call, unsigned status)
+{
+    const unsigned told_s = call->base.why.detail.retry_after_s;
+    for (size_t i = 0; i < call->res->fields_len; i++) {
+        if (strcmp(call->res->fields[i].name, "Retry-After") == 0) {
+            return;
+        }
+    }
+    if (status == 503 || (status == 429 && told_s > 0)) {
+        add_number(call->res, call->base.arena, "Retry-After", told_s > 0 ? told_s : 1, "");
     }
 }

@@ -23,5 +23,7 @@ enum shoal_err rest_form_event(enum route_form form, struct buf *out, enum shoal
 /* Adds RateLimit, RateLimit-Policy and, after a refusal, Retry-After to the call's response.
  * OpenAI's form also gets the fields that its clients know. */
 void rest_add_limit_fields(struct rest_call *call);
+/* Adds Retry-After to a failure that passes by itself, unless a limit has done so. */
+void rest_add_retry_field(struct rest_call *call, unsigned status);
 
 #endif

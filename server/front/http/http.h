@@ -97,7 +97,7 @@ struct http_app {
     void (*handle)(void *arg, struct http_request *req, struct http_response *res);
     /* Fills the answer to a request that the server itself refuses. Must not block. */
     void (*refuse)(void *arg, const struct http_request *req, struct http_response *res,
-                   unsigned status, enum shoal_err code, const char *text);
+                   unsigned status, const struct errbuf *why);
     /* True if the request needs no key. It is then refused if it comes from the web page of others
      * (http_origin.h). Must not block. NULL: none is refused. */
     bool (*is_open)(void *arg, const struct http_request *req);

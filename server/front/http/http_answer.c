@@ -72,7 +72,9 @@ static void refuse_answer(struct http_conn *c, unsigned status, enum shoal_err r
     http_guest_let_go(&c->answer_hold);
     buf_release(&c->res.body);
     c->res.fields_len = 0;
-    app->refuse(app->arg, &c->req, &c->res, status, rc, text);
+    struct errbuf why = { 0 };
+    (void)err_set(&why, rc, "%s", text);
+    app->refuse(app->arg, &c->req, &c->res, status, &why);
 }
 
 struct MHD_Response *http__answer_make(struct http_conn *c)

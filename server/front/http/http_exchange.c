@@ -8,6 +8,7 @@
  * them, so that they never learn why. Only to a client that waits for leave to send its body, and
  * to one that announces more than is ever read, the answer goes out at once, and libmicrohttpd
  * closes the connection after it; what comes all the same is dropped elsewhere (http_linger.h). */
+#include "base/err_cause.h"
 #include "server/front/http/http_conn.h"
 
 #include "base/clock.h"
@@ -21,14 +22,14 @@
 /* --- refusals ------------------------------------------------------------------------------- */
 
 /* retry_after: the field's value, which lives as long as the request; NULL: none. */
-static void refuse_for(struct http_conn *c, unsigned status, enum shoal_err code, const char *text,
+static void refuse_for(struct http_conn *c, unsigned status, const struct errbuf *why,
                        const char *retry_after)
 {
     const struct http_app *app = &c->server->config.app;
     buf_reset(&c->res.body);
     c->res.fields_len = 0;
     c->lane = HTTP_LANE_REFUSED;
-    app->refuse(app->arg, &c->req, &c->res, status, code, text);
+    app->refuse(app->arg, &c->req, &c->res, status, why);
     if (retry_after != NULL) {
         http_response_field(&c->res, "Retry-After", retry_after);
     }
@@ -36,7 +37,9 @@ static void refuse_for(struct http_conn *c, unsigned status, enum shoal_err code
 
 static void refuse(struct http_conn *c, unsigned status, enum shoal_err code, const char *text)
 {
-    refuse_for(c, status, code, text, status == 503 ? "1" : NULL);
+    struct errbuf why = { 0 };
+    (void)err_set(&why, code, "%s", text);
+    refuse_for(c, status, &why, status == 503 ? "1" : NULL);
 }
 
 static void refuse_body(struct http_conn *c)
@@ -59,7 +62,8 @@ static struct pool *lane_pool(const struct http_conn *c)
 
 static void refuse_busy(struct http_conn *c, enum shoal_err rc)
 {
-    char text[80];
+    char text[24];
+    struct errbuf why = { 0 };
     if (rc != SHOAL_EBUSY) {
         refuse(c, 503, rc, "the server is stopping");
         return;
@@ -67,9 +71,8 @@ static void refuse_busy(struct http_conn *c, enum shoal_err rc)
     const uint64_t after_s = pool_retry_after_s(lane_pool(c), c->req.flow);
     const int len = snprintf(text, sizeof(text), "%" PRIu64, after_s);
     const char *seconds = arena_strndup(c->req.arena, text, (size_t)len);
-    snprintf(text, sizeof(text), "too many requests wait already; repeat in %" PRIu64 " s",
-             after_s);
-    refuse_for(c, 503, rc, text, seconds == NULL ? "1" : seconds);
+    (void)err_set_later(&why, rc, "too many requests wait already", after_s);
+    refuse_for(c, 503, &why, seconds == NULL ? "1" : seconds);
 }
 
 /* --- answering ------------------------------------------------------------------------------ */

@@ -142,9 +142,7 @@ static void fail(struct rest_call *call, unsigned status, enum shoal_err code)
         route_print_methods(call->methods != 0 ? call->methods : 1u << HTTP_OPTIONS, allowed);
         http_response_field(res, "Allow", allowed);
     }
-    if (status == 503) {
-        http_response_field(res, "Retry-After", "1");
-    }
+    rest_add_retry_field(call, status);
     if (status == 401) {
         protected_resource_challenge(call);
     }
@@ -156,7 +154,7 @@ static void fail(struct rest_call *call, unsigned status, enum shoal_err code)
 
 /* The HTTP server refuses a request by itself, before or after it was admitted. */
 static void http_refuse(void *arg, const struct http_request *req, struct http_response *res,
-                        unsigned status, enum shoal_err code, const char *text)
+                        unsigned status, const struct errbuf *why)
 {
     struct rest_call unadmitted;
     struct rest_call *call = req->route;
@@ -165,8 +163,7 @@ static void http_refuse(void *arg, const struct http_request *req, struct http_r
         begin_as(arg, req, NULL, call);
     }
     call->res = res;
-    err_clear(&call->base.why);
-    put_error(call, status, err_set(&call->base.why, code, "%s", text));
+    put_error(call, status, err_pass(&call->base.why, why));
 }
 
 /* Qdrant answers 405 where a lone node is asked about its cluster. */
@@ -184,7 +181,7 @@ static enum http_lane http_admit(void *arg, struct http_request *req, struct htt
     struct snapshots *snapshots = r->service->config.snapshots;
     struct rest_call *call = arena_alloc(req->arena, sizeof(*call));
     if (call == NULL) {
-        http_refuse(r, req, res, 503, SHOAL_ENOMEM, err_text(SHOAL_ENOMEM));
+        http_refuse(r, req, res, 503, &(const struct errbuf){ .code = SHOAL_ENOMEM });
         return HTTP_LANE_REFUSED;
     }
     rest_begin(r, req, call);

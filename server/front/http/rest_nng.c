@@ -133,10 +133,9 @@ static enum shoal_err queue_stream(struct rest *r, struct wire_job *job, struct 
     job->call.stream = stream;
     job->base = (struct pool_job){ .run = run_stream, .arg = job, .turn.flow = flow };
     rc = pool_submit(r->streams, &job->base);
-    return rc == SHOAL_OK
-               ? rc
-               : err_set(why, rc, "too many answers are under way; repeat in %" PRIu64 " s",
-                         pool_retry_after_s(r->streams, flow));
+    return rc == SHOAL_OK ? rc
+                          : err_set_later(why, rc, "too many answers are under way",
+                                          pool_retry_after_s(r->streams, flow));
 }
 
 static enum shoal_err front_open(void *arg, const struct front_request *request,

@@ -1,5 +1,6 @@
 #include "server/front/nng/front_nng.h"
 
+#include "base/err_cause.h"
 #include "base/mem.h"
 #include "base/memory_budget.h"
 #include "base/pool.h"
@@ -386,12 +387,12 @@ static void take_request(void *arg, struct transport_exchange *x, struct slice m
     struct pool *pool = pool_for(front, &f);
     job->base.turn.flow = flow_of(front, &f, x->is_client);
     if (pool_submit(pool, &job->base) != SHOAL_OK) {
-        char text[80];
-        (void)snprintf(text, sizeof(text),
-                       "too many requests wait already; repeat in %" PRIu64 " s",
-                       pool_retry_after_s(pool, job->base.turn.flow));
+        SCOPED(buf_release) struct buf reply = buf_make(WIRE_MESSAGE_MAX);
+        struct errbuf why = { 0 };
+        (void)err_set_later(&why, SHOAL_EBUSY, "too many requests wait already",
+                            pool_retry_after_s(pool, job->base.turn.flow));
         mem_free(job);
-        refuse(x, &f, SHOAL_EBUSY, text);
+        rpc_reply(x, &f, SHOAL_EBUSY, &reply, &why);
     }
 }
 

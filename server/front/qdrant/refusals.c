@@ -9,8 +9,9 @@
 
 enum shoal_err refuse_no_collection(struct errbuf *why, struct slice name)
 {
-    return err_set(why, SHOAL_ENOTFOUND, "Collection `%.*s` doesn't exist!", (int)name.len,
-                   name.data);
+    (void)err_set(why, SHOAL_ENOTFOUND, "Collection `%.*s` doesn't exist!", (int)name.len,
+                  name.data);
+    return err_because(why, ERR_CAUSE_COLLECTION_MISSING, SHOAL_ENOTFOUND);
 }
 
 enum shoal_err refuse_collection_taken(struct errbuf *why, struct slice name)
@@ -198,8 +199,9 @@ enum shoal_err refuse_rate(struct errbuf *why, bool writes, uint64_t cost, doubl
                        "try to split your request",
                        name);
     }
-    return err_set(why, SHOAL_ELIMITED,
-                   "%s rate limit exceeded: Operation requires %" PRIu64 " tokens but only %.1f "
-                   "were available. Retry after %" PRIu64 "s",
-                   name, cost, left, wait_s);
+    (void)err_set(why, SHOAL_ELIMITED,
+                  "%s rate limit exceeded: Operation requires %" PRIu64 " tokens but only %.1f "
+                  "were available. Retry after %" PRIu64 "s",
+                  name, cost, left, wait_s);
+    return err_retry_after(why, wait_s, SHOAL_ELIMITED);
 }

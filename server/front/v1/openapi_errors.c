@@ -1,5 +1,6 @@
 #include "server/front/v1/openapi_errors.h"
 
+#include "base/err_json.h"
 #include "server/front/v1/openapi_schema.h"
 
 #include <stdio.h>
@@ -14,8 +15,7 @@ static const struct json_type code_type = { .words = code_words + 1 }; /* The fi
 static const struct json_key status_keys[] = {
     { JSON_FIELD_BY("error", json_slice_type), .description = "What went wrong." },
     { JSON_FIELD_BY("code", code_type), .description = "The kind of error, for programs." },
-    { JSON_FIELD_BY_OPT("cause", json_slice_type),
-      .description = "`shard_missing` if a read has failed because a shard did not answer." },
+    { JSON_FIELD_BY(NULL, err_public_type) },
     { JSON_FIELD_BY_OPT("at", json_slice_type),
       .description = "The location in the request, if the text does not name it." },
 };

@@ -1,5 +1,6 @@
 /* The operations on rate limits. Other programs ask the limiter that counts this server's own
  * requests, and operators see who uses how much. */
+#include "base/err_cause.h"
 #include "base/scope.h"
 #include "limit/loans.h"
 #include "server/limits/usage.h"
@@ -238,10 +239,10 @@ static enum shoal_err check_limits(struct call *call, const void *request, void 
     enum shoal_err rc = budget_ask(gateway_limiter(call->gateway), &who, &in->cost, call->ctx.clock,
                                    d);
     if (rc == SHOAL_ELIMITED) {
-        call->retry_after_s = SHARE_RETRY_S;
-        return err_set(&call->why, rc,
-                       "key: this tenant has as many keys counted as its share of the server "
-                       "allows; a key leaves when its budget is full again");
+        (void)err_set(&call->why, rc,
+                      "key: this tenant has as many keys counted as its share of the server "
+                      "allows; a key leaves when its budget is full again");
+        return err_retry_after(&call->why, SHARE_RETRY_S, rc);
     }
     if (rc != SHOAL_OK) {
         return err_set(&call->why, rc, "the limits cannot be asked: %s", err_text(rc));

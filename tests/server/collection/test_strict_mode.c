@@ -69,12 +69,11 @@ static void test_it_is_on_only_where_it_is_switched_on(void **state)
     assert_non_null(s);
     assert_true(s->allows_exact && s->allows_unindexed_reads && s->allows_unindexed_writes);
     assert_int_equal(s->unindexed, 1); /* a sparse vector is indexed always */
-    uint64_t wait_s;
     for (int i = 0; i < STRICT_LIMITS_LEN; i++) {
         assert_int_equal(strict_mode_hold(s, (enum strict_limit)i, UINT64_MAX, "x", NULL),
                          SHOAL_OK);
     }
-    assert_int_equal(strict_mode_take(s, STRICT_READS, UINT64_MAX, 0, &wait_s, NULL), SHOAL_OK);
+    assert_int_equal(strict_mode_take(s, STRICT_READS, UINT64_MAX, 0, NULL), SHOAL_OK);
     strict_mode_free(s);
 }
 
@@ -104,23 +103,22 @@ static void test_a_minute_holds_as_much_as_is_said(void **state)
 {
     (void)state;
     struct errbuf why = { 0 };
-    uint64_t wait_s = 0;
     struct strict_mode *s = make("{\"strict_mode_config\":{\"enabled\":true,\"read_rate_limit\":10,"
                                  "\"write_rate_limit\":60}}");
-    assert_int_equal(strict_mode_take(s, STRICT_READS, 11, S, &wait_s, &why), SHOAL_ELIMITED);
-    assert_int_equal(wait_s, 0); /* never */
+    assert_int_equal(strict_mode_take(s, STRICT_READS, 11, S, &why), SHOAL_ELIMITED);
+    assert_int_equal(why.detail.retry_after_s, 0); /* never */
     assert_non_null(strstr(why.text, "Read rate limit exceeded, request larger than"));
-    assert_int_equal(strict_mode_take(s, STRICT_READS, 10, S, &wait_s, &why), SHOAL_OK);
-    assert_int_equal(strict_mode_take(s, STRICT_READS, 10, S, &wait_s, &why), SHOAL_ELIMITED);
-    assert_int_equal(wait_s, 60);
+    assert_int_equal(strict_mode_take(s, STRICT_READS, 10, S, &why), SHOAL_OK);
+    assert_int_equal(strict_mode_take(s, STRICT_READS, 10, S, &why), SHOAL_ELIMITED);
+    assert_int_equal(why.detail.retry_after_s, 60);
     assert_string_equal(why.text, "Read rate limit exceeded: Operation requires 10 tokens but only "
                                   "0.0 were available. Retry after 60s");
-    assert_int_equal(strict_mode_take(s, STRICT_READS, 10, 61 * S, &wait_s, &why), SHOAL_OK);
+    assert_int_equal(strict_mode_take(s, STRICT_READS, 10, 61 * S, &why), SHOAL_OK);
     for (int i = 0; i < 60; i++) { /* of their own */
-        assert_int_equal(strict_mode_take(s, STRICT_WRITES, 1, S, &wait_s, &why), SHOAL_OK);
+        assert_int_equal(strict_mode_take(s, STRICT_WRITES, 1, S, &why), SHOAL_OK);
     }
-    assert_int_equal(strict_mode_take(s, STRICT_WRITES, 1, S, &wait_s, &why), SHOAL_ELIMITED);
-    assert_int_equal(wait_s, 1);
+    assert_int_equal(strict_mode_take(s, STRICT_WRITES, 1, S, &why), SHOAL_ELIMITED);
+    assert_int_equal(why.detail.retry_after_s, 1);
     strict_mode_free(s);
 }
 

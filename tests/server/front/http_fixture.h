@@ -153,12 +153,12 @@ static inline void handle(void *arg, struct http_request *req, struct http_respo
 }
 
 static inline void refuse(void *arg, const struct http_request *req, struct http_response *res,
-                          unsigned status, enum shoal_err code, const char *text)
+                          unsigned status, const struct errbuf *why)
 {
     (void)arg;
     (void)req;
     res->status = status;
-    (void)buf_printf(&res->body, "refused %s: %s", err_word(code), text);
+    (void)buf_printf(&res->body, "refused %s: %s", err_word(why->code), why->text);
 }
 
 static inline void start(struct fixture *f, struct http_config config)

@@ -426,7 +426,6 @@ static void test_a_text_to_embed_counts_once_against_the_rates(void **state)
         { rest_query_groups, "{\"query\":{\"text\":\"a\",\"model\":\"m\"},\"group_by\":\"a\"}" },
     };
     struct errbuf why;
-    uint64_t wait_s = 0;
     allow_one_read(f);
     for (size_t i = 0; i < LEN(cases); i++) {
         struct http_response res = { .conn = (struct http_conn *)(void *)&any };
@@ -436,7 +435,7 @@ static void test_a_text_to_embed_counts_once_against_the_rates(void **state)
     }
     f->res = NULL;
     assert_int_equal(strict_mode_take(f->call.base.collection->rules, STRICT_READS, 1,
-                                      clock_mono_ns(clock_real()), &wait_s, &why),
+                                      clock_mono_ns(clock_real()), &why),
                      SHOAL_OK);
 }
 
