@@ -153,28 +153,9 @@ void hnsw_seeker_free(struct hnsw_seeker *s)
     mem_free(s);
 }
 
-/* Adds to the first `n` of the walker's rows the neighbours of `row` on a layer, all of them or
- * those not seen before, and returns how many there are then. */
-static size_t add_neighbours(struct hnsw_seeker *s, unsigned layer, uint32_t row, bool all,
-                             size_t n)
+static struct hnsw_draft draft_of(const struct hnsw_seeker *s)
 {
-    struct walker *w = s->walker;
-    size_t cap = 0;
-    const int32_t *list = faiss_lists_at(&s->ground->lists, row, layer, &cap);
-    for (size_t i = 0; i < cap && list[i] >= 0; i++) {
-        const uint32_t link = (uint32_t)list[i];
-        w->rows[n] = link;
-        n += all || walker__see(w, link);
-    }
-    return n;
-}
-
-static struct near compare_one(struct hnsw_seeker *s, uint32_t row)
-{
-    struct near item = { .row = row };
-    space_gather(&s->space, &row, 1, &item.key);
-    item.key = kernel_key_sane(item.key);
-    return item;
+    return (struct hnsw_draft){ &s->ground->lists, &s->space, s->walker };
 }
 
 uint32_t hnsw_seeker_aim(struct hnsw_seeker *s, uint32_t row, unsigned layer)
@@ -184,46 +165,8 @@ uint32_t hnsw_seeker_aim(struct hnsw_seeker *s, uint32_t row, unsigned layer)
     if (s->code_query != NULL) {
         g->codes.ops->prepare(&g->codes, s->space.query, s->code_query);
     }
-    struct near best = compare_one(s, g->entry);
-    for (unsigned l = faiss_graph_layers(g->graph, g->entry); l-- > layer + 1;) {
-        for (bool moved = true; moved;) {
-            moved = false;
-            const size_t n = add_neighbours(s, l, best.row, true, 0);
-            space_gather(&s->space, s->walker->rows, n, s->walker->keys);
-            for (size_t i = 0; i < n; i++) {
-                if (s->walker->keys[i] < best.key) {
-                    best = (struct near){ .key = s->walker->keys[i], .row = s->walker->rows[i] };
-                    moved = true;
-                }
-            }
-        }
-    }
-    return best.row;
-}
-
-/* As sorted_walk of hnsw_walk.c. */
-static void walk(struct hnsw_seeker *s, unsigned layer, uint32_t start, struct near_list *list)
-{
-    struct walker *w = s->walker;
-    list->items[list->len++] = compare_one(s, start);
-    (void)walker__see(w, start);
-    while (list->next < list->len) {
-        size_t n = 0;
-        for (size_t i = 0; i < WALKER_NODES && list->next < list->len; i++) {
-            n = add_neighbours(s, layer, near_list_expand(list), false, n);
-        }
-        for (size_t i = list->next; i < list->len && i <= list->next + WALKER_NODES; i++) {
-            faiss_lists_prefetch(&s->ground->lists, near_row(list->items[i]));
-        }
-        space_gather(&s->space, w->rows, n, w->keys);
-        n = near_list_sift(list, w->rows, w->keys, n);
-        for (size_t i = 0; i < n; i++) {
-            if (near_list_wants(list, w->keys[i])) {
-                near_list_insert(list, w->keys[i], w->rows[i]);
-            }
-        }
-    }
-    walker__forget(w);
+    const struct hnsw_draft draft = draft_of(s);
+    return hnsw_descend_draft(&draft, g->entry, faiss_graph_layers(g->graph, g->entry), layer);
 }
 
 /* Fills the list with the nearest of all nodes, in any order. */
@@ -275,7 +218,8 @@ const struct near *hnsw_seeker_find(struct hnsw_seeker *s, unsigned layer, uint3
     if (layer == 0 && g->nodes != NULL && g->nodes_len <= g->nodes_max) {
         scan(s, &list);
     } else {
-        walk(s, layer, start, &list);
+        const struct hnsw_draft draft = draft_of(s);
+        hnsw_walk_draft(&draft, layer, start, &list);
     }
     *len_out = compare_again(s, &list);
     return s->found;

@@ -1,16 +1,22 @@
+/* There is one best-first walk, `best_first`: it takes the nearest nodes that are not expanded yet,
+ * compares their unseen neighbours, and keeps those that may lead further. Its callers differ in
+ * the graph that it reads and in the frontier that keeps the nodes. Both are constants at each
+ * call, and all parts are inlined, so each caller gets a loop without the others' branches. */
 #include "index/hnsw/hnsw_walk.h"
 
 #include "base/scope.h"
+#include "index/faiss_shim.h"
 #include "index/filter.h"
 #include "index/hnsw/walker.h"
 #include "index/near_list.h"
 #include "index/progress.h"
 
 #include <assert.h>
-#include <string.h>
 
-/* Up to this ef the candidates and the nearest are one sorted array (below); beyond it, moving
- * items to keep it sorted costs more than two heaps. */
+#define INLINE static inline __attribute__((always_inline))
+
+/* Up to this ef the frontier is a sorted array; beyond it, moving items to keep it sorted costs
+ * more than two heaps. */
 #define SORTED_EF_MAX 1024
 
 /* So many copies of a node are compared in any case, since some differ by rounding. The others are
@@ -23,6 +29,43 @@
 /* Lines fetched ahead of a list: on GloVe with m = 32 a list has 33 links. */
 #define LIST_LINES 3
 #define CACHE_LINE 64
+
+enum walk_graph {
+    GRAPH_OPENED, /* hnsw_graph.h */
+    GRAPH_DRAFT,  /* FAISS's lists, while the graph is built */
+};
+
+/* What keeps the nodes that were compared, and says when the walk ends. */
+enum walk_frontier {
+    /* The ef nearest in one sorted array, until all of them are expanded. */
+    FRONTIER_SORTED,
+    /* The ef nearest allowed nodes in one heap, and those that are still to be expanded in another,
+     * as long as struct hnsw_effort says. */
+    FRONTIER_HEAPS,
+    /* Every node stays a candidate, and is fed at once if it is allowed. So the walk can be
+     * continued with more effort. */
+    FRONTIER_ALL,
+};
+
+struct walk {
+    const struct hnsw *h;            /* GRAPH_OPENED */
+    const struct faiss_lists *draft; /* GRAPH_DRAFT */
+    unsigned layer;
+    const struct index_space *space;
+    struct walker *w;
+
+    struct near_list sorted; /* FRONTIER_SORTED */
+
+    /* The other two have their candidates in the walker, with the nearest at the root. */
+    const struct index_filter *filter; /* NULL: all rows */
+    struct hnsw_effort effort;
+    size_t nearest_len;     /* HEAPS: in the walker, with the farthest at the root */
+    size_t allowed;         /* HEAPS: of the nodes that were expanded */
+    struct shortlist *best; /* ALL */
+    size_t until_count;     /* ALL: nodes to expand before it looks again whether it is done */
+};
+
+/* --- the graph -------------------------------------------------------------------------------- */
 
 /* Fetches the list of the node that is likely to be expanded next, while the neighbours of another
  * are compared: one part in eight of a walk's time on GloVe was spent waiting for lists. Nothing
@@ -43,153 +86,55 @@ static void prefetch_begin(const struct hnsw *h, uint32_t node)
     __builtin_prefetch(&h->graph.layers[0].begins[node]);
 }
 
-/* As space_gather, but by sketches if there are any: the layers above 0 only lead to a start. */
-static void gather_roughly(const struct index_space *space, const uint32_t *rows, size_t len,
-                           float *keys)
+/* Adds to the first `n` of the walker's rows the neighbours of a node on the walk's layer: all of
+ * them, or those that were not seen before. Returns how many rows there are then. */
+INLINE size_t add_neighbours(const struct walk *k, enum walk_graph graph, uint32_t node, bool all,
+                             size_t n)
 {
-    if (space->sketch != NULL) {
-        sketch_rows_gather(space->sketch, rows, len, keys);
-    } else {
-        space_gather(space, rows, len, keys);
-    }
-}
-
-/* Compares all neighbours of `row` on a layer; w->rows and w->keys are filled. */
-static size_t compare_list(const struct hnsw *h, const struct index_space *space, struct walker *w,
-                           const struct hnsw_layer *layer, uint32_t row)
-{
+    struct walker *w = k->w;
     size_t len = 0;
-    const uint32_t *list = hnsw_graph_list(&h->graph, layer, row, &len);
-    size_t n = 0;
-    for (size_t i = 0; i < len; i++) {
-        if (list[i] < layer->nodes) {
-            w->rows[n++] = list[i];
+    if (graph == GRAPH_DRAFT) {
+        const int32_t *list = faiss_lists_at(k->draft, node, k->layer, &len);
+        for (size_t i = 0; i < len && list[i] >= 0; i++) {
+            const uint32_t link = (uint32_t)list[i];
+            w->rows[n] = link;
+            n += all || walker__see(w, link);
         }
+        return n;
     }
-    gather_roughly(space, w->rows, n, w->keys);
-    return n;
-}
-
-/* Goes from the entry to the nearest row that greedy steps find on the layers above 0. */
-static uint32_t descend(const struct hnsw *h, const struct index_space *space, uint32_t left_out,
-                        struct walker *w)
-{
-    struct near best = { .row = 0 };
-    gather_roughly(space, &best.row, 1, &best.key);
-    best.key = kernel_key_sane(best.key);
-    for (uint32_t l = h->graph.layers_len; l-- > 1;) {
-        const struct hnsw_layer *layer = &h->graph.layers[l];
-        for (bool moved = true; moved;) {
-            moved = false;
-            size_t n = compare_list(h, space, w, layer, best.row);
-            for (size_t i = 0; i < n; i++) {
-                if (w->keys[i] < best.key && w->rows[i] != left_out) {
-                    best = (struct near){ .key = w->keys[i], .row = w->rows[i] };
-                    moved = true;
-                }
-            }
-        }
-    }
-    return best.row;
-}
-
-/* Where the walk of layer 0 begins. What is left out counts as seen. */
-static struct near begin(const struct hnsw *h, const struct index_space *space, uint32_t left_out,
-                         struct walker *w)
-{
-    struct near start = { .row = descend(h, space, left_out, w) };
-    prefetch_list(h, start.row);
-    space_gather(space, &start.row, 1, &start.key);
-    start.key = kernel_key_sane(start.key);
-    (void)walker__see(w, start.row);
-    if (left_out < h->graph.rows) {
-        (void)walker__see(w, left_out);
-    }
-    return start;
-}
-
-/* Adds to the first `n` of w->rows those neighbours of `row` on layer 0 that were not seen before,
- * and returns how many there are then. */
-static size_t add_unseen(const struct hnsw *h, struct walker *w, uint32_t row, size_t n)
-{
-    const struct hnsw_layer *layer = &h->graph.layers[0];
+    const struct hnsw_layer *layer = &k->h->graph.layers[k->layer];
     const uint32_t nodes = layer->nodes;
-    size_t len = 0;
-    const uint32_t *list = hnsw_graph_list(&h->graph, layer, row, &len);
+    const uint32_t *list = hnsw_graph_list(&k->h->graph, layer, node, &len);
     for (size_t i = 0; i < len; i++) {
         const uint32_t link = list[i];
         if (link < nodes) {
             w->rows[n] = link;
-            n += walker__see(w, link);
+            n += all || walker__see(w, link);
         }
     }
     return n;
-}
-
-/* Compares those of the first `n` of w->rows that may be below the bound; leaves them with their
- * keys, and returns how many they are. */
-static size_t compare_below(const struct hnsw *h, const struct index_space *space, struct walker *w,
-                            size_t n, float bound)
-{
-    if (space->sketch != NULL && bound < INFINITY) {
-        n = sketch_rows_sift(space->sketch, bound, w->rows, n, w->keys);
-        for (size_t i = 0; i < n; i++) {
-            prefetch_begin(h, w->rows[i]); /* one of three will be expanded */
-        }
-    }
-    space_gather(space, w->rows, n, w->keys);
-    return n;
-}
-
-/* Fetches what expanding a node needs first, before it enters the list: the links of one that would
- * be expanded next, and of the others where these begin. */
-static void prefetch_for(const struct hnsw *h, const struct near_list *s, float key, uint32_t node)
-{
-    if (s->next == s->len || key < s->items[s->next].key) {
-        prefetch_list(h, node);
-    } else {
-        prefetch_begin(h, node);
-    }
-}
-
-/* Fetches the lists of the nodes that are expanded next unless better ones are found. */
-static void prefetch_next(const struct hnsw *h, const struct near_list *s)
-{
-    for (size_t i = s->next, left = WALKER_NODES; i < s->len && left > 0; i++) {
-        if ((s->items[i].row & NEAR_EXPANDED) == 0) {
-            prefetch_list(h, s->items[i].row);
-            left--;
-        }
-    }
-}
-
-/* A step waits for memory several times, one after the other: for the list, for sketches, for
- * codes. So once the walk has found its way, it takes two nodes in a step. */
-static void sorted_walk(const struct hnsw *h, const struct index_space *space, struct walker *w,
-                        struct near_list *s)
-{
-    while (s->next < s->len) {
-        const bool full = s->len == s->max;
-        size_t n = 0;
-        for (size_t i = 0; i < (full ? WALKER_NODES : 1) && s->next < s->len; i++) {
-            n = add_unseen(h, w, near_list_expand(s), n);
-        }
-        prefetch_next(h, s);
-        n = compare_below(h, space, w, n, full ? s->items[s->len - 1].key : INFINITY);
-        n = near_list_sift(s, w->rows, w->keys, n);
-        for (size_t i = 0; i < n; i++) {
-            const float key = w->keys[i];
-            if (near_list_wants(s, key)) {
-                prefetch_for(h, s, key, w->rows[i]);
-                near_list_insert(s, key, w->rows[i]);
-            }
-        }
-    }
 }
 
 static bool allows(const struct hnsw *h, const struct index_filter *filter, uint32_t row)
 {
     return filter_allows(filter, h->graph.rows, row);
+}
+
+/* Whether the node or one of its copies is allowed. */
+static bool allows_node(const struct hnsw *h, const struct index_filter *filter, uint32_t node)
+{
+    if (allows(h, filter, node)) {
+        return true;
+    }
+    uint32_t begin = 0;
+    uint32_t end = 0;
+    if (hnsw_graph_has_copies(&h->graph, node)) {
+        hnsw_graph_copies(&h->graph, node, &begin, &end);
+    }
+    while (begin < end && !allows(h, filter, begin)) {
+        begin++;
+    }
+    return begin < end;
 }
 
 /* Feeds the copies of a node, which lie where it lies or nearly so. Any of them may win a tie. */
@@ -228,153 +173,338 @@ static void feed(const struct hnsw *h, const struct index_space *space, const st
     }
 }
 
-/* The two heaps: `nearest` the ef nearest allowed nodes so far, farthest at the root; `candidates`
- * the nodes still to be expanded, nearest at the root. */
-struct heaps {
-    const struct hnsw *h;
-    struct walker *w;
-    const struct index_filter *filter; /* NULL: all rows */
-    uint32_t left_out;
-    struct hnsw_effort effort;
-    size_t nearest_len;
-    size_t candidates_len;
-};
+/* --- the way to the start --------------------------------------------------------------------- */
 
-/* Whether the node or one of its copies is allowed. */
-static bool heaps_allow(const struct heaps *s, uint32_t node)
+/* As space_gather, but by sketches if there are any: the layers above 0 only lead to a start. */
+static void gather_roughly(const struct index_space *space, const uint32_t *rows, size_t len,
+                           float *keys)
 {
-    if (allows(s->h, s->filter, node)) {
-        return true;
+    if (space->sketch != NULL) {
+        sketch_rows_gather(space->sketch, rows, len, keys);
+    } else {
+        space_gather(space, rows, len, keys);
     }
-    uint32_t begin = 0;
-    uint32_t end = 0;
-    if (hnsw_graph_has_copies(&s->h->graph, node)) {
-        hnsw_graph_copies(&s->h->graph, node, &begin, &end);
-    }
-    while (begin < end && !allows(s->h, s->filter, begin)) {
-        begin++;
-    }
-    return begin < end;
 }
 
-static void heaps_insert(struct heaps *s, struct near item)
+/* Goes from the entry, which stands on so many layers, to the nearest row that greedy steps find on
+ * the layers above the walk's. */
+INLINE uint32_t descend(struct walk k, enum walk_graph graph, uint32_t entry, unsigned layers,
+                        uint32_t left_out)
 {
-    assert(s->candidates_len < s->w->candidates.cap && s->effort.ef <= s->w->nearest.cap);
-    struct near *nearest = s->w->nearest.items;
-    bool full = s->nearest_len == s->effort.ef;
+    struct walker *w = k.w;
+    const unsigned last = k.layer;
+    struct near best = { .row = entry };
+    gather_roughly(k.space, &best.row, 1, &best.key);
+    best.key = kernel_key_sane(best.key);
+    for (k.layer = layers - 1; k.layer > last; k.layer--) {
+        for (bool moved = true; moved;) {
+            moved = false;
+            const size_t n = add_neighbours(&k, graph, best.row, true, 0);
+            gather_roughly(k.space, w->rows, n, w->keys);
+            for (size_t i = 0; i < n; i++) {
+                if (w->keys[i] < best.key && w->rows[i] != left_out) {
+                    best = (struct near){ .key = w->keys[i], .row = w->rows[i] };
+                    moved = true;
+                }
+            }
+        }
+    }
+    return best.row;
+}
+
+/* Compares the node at which a walk begins. */
+static struct near enter(const struct index_space *space, struct walker *w, uint32_t node)
+{
+    struct near start = { .row = node };
+    space_gather(space, &start.row, 1, &start.key);
+    start.key = kernel_key_sane(start.key);
+    (void)walker__see(w, node);
+    return start;
+}
+
+/* Where the walk of layer 0 of an opened graph begins. What is left out counts as seen. */
+static struct near begin(const struct hnsw *h, const struct index_space *space, uint32_t left_out,
+                         struct walker *w)
+{
+    const struct walk k = { .h = h, .space = space, .w = w };
+    const uint32_t node = descend(k, GRAPH_OPENED, 0, h->graph.layers_len, left_out);
+    prefetch_list(h, node);
+    if (left_out < h->graph.rows) {
+        (void)walker__see(w, left_out);
+    }
+    return enter(space, w, node);
+}
+
+/* --- the sorted frontier ---------------------------------------------------------------------- */
+
+/* A step waits for memory several times, one after the other: for the list, for sketches, for
+ * codes. So once the walk has found its way, it takes two nodes in a step; in a draft it always
+ * does. */
+INLINE size_t sorted_width(const struct near_list *s, enum walk_graph graph)
+{
+    return graph == GRAPH_DRAFT || s->len == s->max ? WALKER_NODES : 1;
+}
+
+/* Fetches the lists of the nodes that are expanded next unless better ones are found. */
+INLINE void sorted_prefetch(const struct walk *k, enum walk_graph graph)
+{
+    const struct near_list *s = &k->sorted;
+    if (graph == GRAPH_DRAFT) {
+        for (size_t i = s->next; i < s->len && i <= s->next + WALKER_NODES; i++) {
+            faiss_lists_prefetch(k->draft, near_row(s->items[i]));
+        }
+        return;
+    }
+    for (size_t i = s->next, left = WALKER_NODES; i < s->len && left > 0; i++) {
+        if ((s->items[i].row & NEAR_EXPANDED) == 0) {
+            prefetch_list(k->h, s->items[i].row);
+            left--;
+        }
+    }
+}
+
+/* Fetches what expanding a node needs first, before it enters the list: the links of one that would
+ * be expanded next, and of the others where these begin. */
+INLINE void prefetch_for(const struct hnsw *h, const struct near_list *s, float key, uint32_t node)
+{
+    if (s->next == s->len || key < s->items[s->next].key) {
+        prefetch_list(h, node);
+    } else {
+        prefetch_begin(h, node);
+    }
+}
+
+INLINE void sorted_keep(struct walk *k, enum walk_graph graph, size_t n)
+{
+    struct near_list *s = &k->sorted;
+    struct walker *w = k->w;
+    n = near_list_sift(s, w->rows, w->keys, n);
+    for (size_t i = 0; i < n; i++) {
+        const float key = w->keys[i];
+        if (!near_list_wants(s, key)) {
+            continue;
+        }
+        if (graph == GRAPH_OPENED) {
+            prefetch_for(k->h, s, key, w->rows[i]);
+        }
+        near_list_insert(s, key, w->rows[i]);
+    }
+}
+
+/* --- the frontiers with a heap of candidates -------------------------------------------------- */
+
+INLINE bool has_given_up(const struct walk *k)
+{
+    return k->w->so_far.visits > k->effort.visits_max;
+}
+
+/* Whether the walk ends before its nearest candidate. */
+INLINE bool heaps_are_done(const struct walk *k)
+{
+    const struct walker *w = k->w;
+    return (k->nearest_len == k->effort.ef &&
+            near_before(w->nearest.items[0], w->candidates.items[0])) ||
+           (w->so_far.expanded >= k->effort.expand_min && k->allowed >= k->effort.allowed_min);
+}
+
+/* There is room for one more candidate, here and in all_insert. */
+INLINE void heaps_insert(struct walk *k, struct near item)
+{
+    struct walker *w = k->w;
+    assert(w->so_far.candidates < w->candidates.cap && k->effort.ef <= w->nearest.cap);
+    struct near *nearest = w->nearest.items;
+    const bool full = k->nearest_len == k->effort.ef;
     if (full && !near_before(item, nearest[0])) {
         return;
     }
-    prefetch_begin(s->h, item.row);
-    near_heap_push(NEAR_MIN, s->w->candidates.items, s->candidates_len++, item);
-    if (!heaps_allow(s, item.row)) {
+    prefetch_begin(k->h, item.row);
+    near_heap_push(NEAR_MIN, w->candidates.items, w->so_far.candidates++, item);
+    if (!allows_node(k->h, k->filter, item.row)) {
         return;
     }
     if (full) {
-        near_heap_replace(NEAR_MAX, nearest, s->nearest_len, item);
+        near_heap_replace(NEAR_MAX, nearest, k->nearest_len, item);
     } else {
-        near_heap_push(NEAR_MAX, nearest, s->nearest_len++, item);
+        near_heap_push(NEAR_MAX, nearest, k->nearest_len++, item);
     }
 }
 
-static enum shoal_err heaps_expand(const struct hnsw *h, const struct index_space *space,
-                                   struct heaps *s, uint32_t node, size_t *visits,
-                                   struct errbuf *why)
+/* The walk is done when enough allowed rows are nearer than all candidates. To count these reads
+ * all rows, so it is done again only after the nodes that are lacking, or a sixteenth of all. */
+INLINE bool all_is_done(struct walk *k)
 {
-    struct walker *w = s->w;
-    if (s->candidates_len > 0) {
-        prefetch_list(h, w->candidates.items[0].row);
+    const struct walker *w = k->w;
+    if (k->until_count > 1) {
+        k->until_count--;
+        return false;
     }
-    const size_t unseen = add_unseen(h, w, node, 0);
-    const bool full = s->nearest_len == s->effort.ef;
-    const size_t n = compare_below(h, space, w, unseen, full ? w->nearest.items[0].key : INFINITY);
-    enum shoal_err rc = near_array__reserve(&w->candidates, s->candidates_len + n, why);
-    if (rc != SHOAL_OK) {
-        return rc;
+    size_t nearer = 0;
+    for (size_t i = 0; i < k->best->len; i++) {
+        nearer += k->best->keys[i] <= w->candidates.items[0].key;
     }
+    const size_t wanted = w->so_far.expanded < k->effort.expand_min ? k->effort.ef
+                                                                    : k->effort.allowed_min;
+    k->until_count = nearer > wanted ? 0 : wanted + 1 - nearer + (w->so_far.expanded / 16);
+    return k->until_count == 0;
+}
+
+INLINE void all_insert(struct walk *k, struct near item)
+{
+    near_heap_push(NEAR_MIN, k->w->candidates.items, k->w->so_far.candidates++, item);
+    if (allows(k->h, k->filter, item.row)) {
+        shortlist_push(k->best, item.row, item.key);
+    }
+}
+
+/* --- any frontier ----------------------------------------------------------------------------- */
+
+/* Whether a node is left to be expanded. */
+INLINE bool frontier_goes_on(struct walk *k, enum walk_frontier frontier)
+{
+    if (frontier == FRONTIER_SORTED) {
+        return k->sorted.next < k->sorted.len;
+    }
+    return k->w->so_far.candidates > 0 && !has_given_up(k) &&
+           !(frontier == FRONTIER_HEAPS ? heaps_are_done(k) : all_is_done(k));
+}
+
+/* Takes the nearest of those nodes. */
+INLINE uint32_t frontier_take(struct walk *k, enum walk_frontier frontier)
+{
+    if (frontier == FRONTIER_SORTED) {
+        return near_list_expand(&k->sorted);
+    }
+    struct walker *w = k->w;
+    const struct near node = near_heap_pop(NEAR_MIN, w->candidates.items, w->so_far.candidates--);
+    w->so_far.expanded++;
+    prefetch_list(k->h, w->candidates.items[0].row); /* of an empty heap: the node itself */
+    if (frontier == FRONTIER_HEAPS) {
+        k->allowed += allows_node(k->h, k->filter, node.row);
+    } else if (hnsw_graph_has_copies(&k->h->graph, node.row)) {
+        feed_copies(k->h, k->space, node, k->filter, k->best);
+    }
+    return node.row;
+}
+
+/* No node with a greater key would be kept. */
+INLINE float frontier_bound(const struct walk *k, enum walk_frontier frontier)
+{
+    if (frontier == FRONTIER_SORTED && k->sorted.len == k->sorted.max) {
+        return k->sorted.items[k->sorted.len - 1].key;
+    }
+    if (frontier == FRONTIER_HEAPS && k->nearest_len == k->effort.ef) {
+        return k->w->nearest.items[0].key;
+    }
+    return INFINITY;
+}
+
+/* Offers the first `n` of the walker's rows, which are what is left of `visits` unseen ones. */
+INLINE enum shoal_err frontier_keep(struct walk *k, enum walk_graph graph,
+                                    enum walk_frontier frontier, size_t n, size_t visits,
+                                    struct errbuf *why)
+{
+    if (frontier == FRONTIER_SORTED) {
+        sorted_keep(k, graph, n);
+        return SHOAL_OK;
+    }
+    struct walker *w = k->w;
+    TRY(near_array__reserve(&w->candidates, w->so_far.candidates + n, why));
     for (size_t i = 0; i < n; i++) {
-        heaps_insert(s, (struct near){ .key = kernel_key_sane(w->keys[i]), .row = w->rows[i] });
+        const struct near item = { .key = kernel_key_sane(w->keys[i]), .row = w->rows[i] };
+        if (frontier == FRONTIER_HEAPS) {
+            heaps_insert(k, item);
+        } else {
+            all_insert(k, item);
+        }
     }
-    *visits += unseen;
+    w->so_far.visits += visits;
     return SHOAL_OK;
 }
 
-static enum shoal_err heaps_walk(const struct hnsw *h, const struct index_space *space,
-                                 struct heaps *s, bool *gave_up, struct errbuf *why)
+/* --- the walk --------------------------------------------------------------------------------- */
+
+/* Leaves of the first `n` of the walker's rows those whose sketches may be below the bound, and
+ * returns how many they are. */
+INLINE size_t sift_by_sketches(const struct walk *k, size_t n, float bound)
 {
-    size_t visits = 0;
-    size_t expanded = 0;
-    size_t allowed = 0;
-    while (s->candidates_len > 0) {
-        struct near item = near_heap_pop(NEAR_MIN, s->w->candidates.items, s->candidates_len--);
-        bool full = s->nearest_len == s->effort.ef && near_before(s->w->nearest.items[0], item);
-        if (full || (expanded >= s->effort.expand_min && allowed >= s->effort.allowed_min)) {
-            break;
-        }
-        enum shoal_err rc = heaps_expand(h, space, s, item.row, &visits, why);
-        if (rc != SHOAL_OK) {
-            return rc;
-        }
-        expanded++;
-        allowed += heaps_allow(s, item.row);
-        if (visits > s->effort.visits_max) {
-            *gave_up = true;
-            return SHOAL_OK;
+    struct walker *w = k->w;
+    if (k->space->sketch != NULL && bound < INFINITY) {
+        n = sketch_rows_sift(k->space->sketch, bound, w->rows, n, w->keys);
+        for (size_t i = 0; i < n; i++) {
+            prefetch_begin(k->h, w->rows[i]); /* one of three will be expanded */
         }
     }
+    return n;
+}
+
+/* The frontier has the start. Only one with a heap of candidates can fail. */
+INLINE enum shoal_err best_first(struct walk *k, enum walk_graph graph, enum walk_frontier frontier,
+                                 struct errbuf *why)
+{
+    while (frontier_goes_on(k, frontier)) {
+        size_t width = frontier == FRONTIER_SORTED ? sorted_width(&k->sorted, graph) : 1;
+        size_t unseen = 0;
+        do {
+            unseen = add_neighbours(k, graph, frontier_take(k, frontier), false, unseen);
+        } while (--width > 0 && frontier_goes_on(k, frontier));
+        if (frontier == FRONTIER_SORTED) {
+            sorted_prefetch(k, graph);
+        }
+        const size_t n = graph == GRAPH_OPENED
+                             ? sift_by_sketches(k, unseen, frontier_bound(k, frontier))
+                             : unseen;
+        space_gather(k->space, k->w->rows, n, k->w->keys);
+        TRY(frontier_keep(k, graph, frontier, n, unseen, why));
+    }
+    return SHOAL_OK;
+}
+
+/* --- its callers ------------------------------------------------------------------------------ */
+
+static enum shoal_err walk_sorted(const struct hnsw *h, const struct index_space *space,
+                                  struct walker *w, size_t ef, uint32_t left_out,
+                                  struct shortlist *best, struct errbuf *why)
+{
+    TRY(near_array__reserve(&w->nearest, ef, why));
+    struct walk k = {
+        .h = h, .space = space, .w = w, .sorted = { .items = w->nearest.items, .len = 1, .max = ef }
+    };
+    k.sorted.items[0] = begin(h, space, left_out, w);
+    TRY(best_first(&k, GRAPH_OPENED, FRONTIER_SORTED, why));
+    feed(h, space, k.sorted.items, k.sorted.len, NULL, best);
     return SHOAL_OK;
 }
 
 static enum shoal_err walk_by_heaps(const struct hnsw *h, const struct index_space *space,
-                                    struct heaps *s, struct shortlist *best, bool *gave_up,
-                                    struct errbuf *why)
+                                    struct walker *w, const struct hnsw_effort *effort,
+                                    const struct index_filter *filter, uint32_t left_out,
+                                    struct shortlist *best, bool *gave_up, struct errbuf *why)
 {
-    struct walker *w = s->w;
-    enum shoal_err rc = near_array__reserve(&w->nearest, s->effort.ef, why);
-    if (rc != SHOAL_OK) {
-        return rc;
+    struct walk k = { .h = h, .space = space, .w = w, .filter = filter, .effort = *effort };
+    TRY(near_array__reserve(&w->nearest, effort->ef, why));
+    TRY(near_array__reserve(&w->candidates, 1, why));
+    heaps_insert(&k, begin(h, space, left_out, w));
+    TRY(best_first(&k, GRAPH_OPENED, FRONTIER_HEAPS, why));
+    *gave_up = has_given_up(&k);
+    if (!*gave_up) {
+        near_heap_sort(w->nearest.items, k.nearest_len);
+        feed(h, space, w->nearest.items, k.nearest_len, filter, best);
     }
-    rc = near_array__reserve(&w->candidates, 1, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    heaps_insert(s, begin(h, space, s->left_out, w));
-    rc = heaps_walk(h, space, s, gave_up, why);
-    if (rc != SHOAL_OK || *gave_up) {
-        return rc;
-    }
-    near_heap_sort(w->nearest.items, s->nearest_len);
-    feed(h, space, w->nearest.items, s->nearest_len, s->filter, best);
     return SHOAL_OK;
 }
 
 enum shoal_err hnsw_walk(const struct hnsw *h, const struct index_space *space, size_t ef,
                          uint32_t left_out, struct shortlist *best, struct errbuf *why)
 {
+    const struct hnsw_effort by_ef = { .ef = ef, .expand_min = SIZE_MAX, .visits_max = SIZE_MAX };
+    bool gave_up = false;
     struct walker *w = NULL;
-    enum shoal_err rc = walker__take(h->pool, &w, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    if (ef > SORTED_EF_MAX) {
-        bool gave_up = false;
-        struct heaps s = { .h = h,
-                           .w = w,
-                           .left_out = left_out,
-                           .effort = { .ef = ef, .expand_min = SIZE_MAX, .visits_max = SIZE_MAX } };
-        rc = walk_by_heaps(h, space, &s, best, &gave_up, why);
-        assert(!gave_up);
-        goto done;
-    }
-    rc = near_array__reserve(&w->nearest, ef, why);
-    if (rc != SHOAL_OK) {
-        goto done;
-    }
-    struct near_list s = { .items = w->nearest.items, .len = 1, .max = ef };
-    s.items[0] = begin(h, space, left_out, w);
-    sorted_walk(h, space, w, &s);
-    feed(h, space, s.items, s.len, NULL, best);
-done:
+    TRY(walker__take(h->pool, &w, why));
+    const enum shoal_err rc = ef <= SORTED_EF_MAX
+                                  ? walk_sorted(h, space, w, ef, left_out, best, why)
+                                  : walk_by_heaps(h, space, w, &by_ef, NULL, left_out, best,
+                                                  &gave_up, why);
+    assert(!gave_up);
     walker__give(h->pool, w);
     return rc;
 }
@@ -386,49 +516,11 @@ enum shoal_err hnsw_walk_filtered(const struct hnsw *h, const struct index_space
 {
     *gave_up = false;
     struct walker *w = NULL;
-    enum shoal_err rc = walker__take(h->pool, &w, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    struct heaps s = {
-        .h = h, .w = w, .filter = filter, .left_out = NONE_LEFT_OUT, .effort = *effort
-    };
-    rc = walk_by_heaps(h, space, &s, best, gave_up, why);
+    TRY(walker__take(h->pool, &w, why));
+    const enum shoal_err rc = walk_by_heaps(h, space, w, effort, filter, NONE_LEFT_OUT, best,
+                                            gave_up, why);
     walker__give(h->pool, w);
     return rc;
-}
-
-/* --- a walk that can be continued ------------------------------------------------------------- */
-
-/* Every node that is compared stays a candidate, and is fed if it is allowed. */
-static enum shoal_err add_candidates(const struct hnsw *h, struct walker *w, size_t n,
-                                     const struct index_filter *filter, struct shortlist *best,
-                                     struct errbuf *why)
-{
-    TRY(near_array__reserve(&w->candidates, w->so_far.candidates + n, why));
-    for (size_t i = 0; i < n; i++) {
-        const struct near item = { .key = kernel_key_sane(w->keys[i]), .row = w->rows[i] };
-        near_heap_push(NEAR_MIN, w->candidates.items, w->so_far.candidates++, item);
-        if (allows(h, filter, item.row)) {
-            shortlist_push(best, item.row, item.key);
-        }
-    }
-    w->so_far.visits += n;
-    return SHOAL_OK;
-}
-
-/* The walk is done when enough allowed rows are nearer than all candidates. To count these reads
- * all rows, so it is done again only after the nodes that are lacking, or a sixteenth of all. */
-static size_t nodes_to_expand(const struct walker *w, const struct hnsw_effort *effort,
-                              const struct shortlist *best)
-{
-    size_t nearer = 0;
-    for (size_t i = 0; i < best->len; i++) {
-        nearer += best->keys[i] <= w->candidates.items[0].key;
-    }
-    const size_t wanted = w->so_far.expanded < effort->expand_min ? effort->ef
-                                                                  : effort->allowed_min;
-    return nearer > wanted ? 0 : wanted + 1 - nearer + (w->so_far.expanded / 16);
 }
 
 enum shoal_err hnsw_walk_on(const struct hnsw *h, const struct index_space *space,
@@ -436,36 +528,48 @@ enum shoal_err hnsw_walk_on(const struct hnsw *h, const struct index_space *spac
                             struct shortlist *best, bool *gave_up, struct errbuf *why)
 {
     struct walker *w = space->progress->own;
-    if (w == NULL) {
+    const bool is_first = w == NULL;
+    if (is_first) {
         TRY(walker__take(h->pool, &w, why));
         space->progress->own = w;
-        memset(&w->so_far, 0, sizeof(w->so_far));
-        const struct near start = begin(h, space, NONE_LEFT_OUT, w);
-        w->rows[0] = start.row;
-        w->keys[0] = start.key;
-        TRY(add_candidates(h, w, 1, filter, best, why));
     }
-    for (size_t left = 0; w->so_far.candidates > 0 && w->so_far.visits <= effort->visits_max;) {
-        left = left > 1 ? left - 1 : nodes_to_expand(w, effort, best);
-        if (left == 0) {
-            break;
-        }
-        const struct near node = near_heap_pop(NEAR_MIN, w->candidates.items,
-                                               w->so_far.candidates--);
-        w->so_far.expanded++;
-        prefetch_list(h, w->candidates.items[0].row);
-        if (hnsw_graph_has_copies(&h->graph, node.row)) {
-            feed_copies(h, space, node, filter, best);
-        }
-        const size_t n = add_unseen(h, w, node.row, 0);
-        space_gather(space, w->rows, n, w->keys);
-        TRY(add_candidates(h, w, n, filter, best, why));
+    struct walk k = {
+        .h = h, .space = space, .w = w, .filter = filter, .effort = *effort, .best = best
+    };
+    if (is_first) {
+        TRY(near_array__reserve(&w->candidates, 1, why));
+        all_insert(&k, begin(h, space, NONE_LEFT_OUT, w));
+        w->so_far.visits = 1;
     }
-    *gave_up = w->so_far.visits > effort->visits_max;
+    TRY(best_first(&k, GRAPH_OPENED, FRONTIER_ALL, why));
+    *gave_up = has_given_up(&k);
     return SHOAL_OK;
 }
 
 void hnsw_walk_end(const void *state, void *walker)
 {
     walker__give(((const struct hnsw *)state)->pool, walker);
+}
+
+uint32_t hnsw_descend_draft(const struct hnsw_draft *draft, uint32_t entry, unsigned layers,
+                            unsigned layer)
+{
+    const struct walk k = {
+        .draft = draft->lists, .layer = layer, .space = draft->space, .w = draft->walker
+    };
+    return descend(k, GRAPH_DRAFT, entry, layers, NONE_LEFT_OUT);
+}
+
+void hnsw_walk_draft(const struct hnsw_draft *draft, unsigned layer, uint32_t start,
+                     struct near_list *nearest)
+{
+    struct walk k = { .draft = draft->lists,
+                      .layer = layer,
+                      .space = draft->space,
+                      .w = draft->walker,
+                      .sorted = *nearest };
+    k.sorted.items[k.sorted.len++] = enter(k.space, k.w, start);
+    (void)best_first(&k, GRAPH_DRAFT, FRONTIER_SORTED, NULL);
+    walker__forget(k.w);
+    *nearest = k.sorted;
 }

@@ -1,4 +1,4 @@
-/* HNSW walk: the search over an opened graph.
+/* HNSW walk: the search over a graph, whether it is opened or still being built.
  *
  * Threads: a walker belongs to one search at a time; the pool lends them to any thread. Private to
  * index/. */
@@ -50,5 +50,24 @@ enum shoal_err hnsw_walk_on(const struct hnsw *h, const struct index_space *spac
                             struct shortlist *best, bool *gave_up, struct errbuf *why);
 /* As index_ops.end. */
 void hnsw_walk_end(const void *state, void *walker);
+
+struct faiss_lists;
+struct near_list;
+struct walker;
+
+/* One thread's search of a graph that is being built (hnsw_seek.h). The space has no sketches. */
+struct hnsw_draft {
+    const struct faiss_lists *lists;
+    const struct index_space *space;
+    struct walker *walker; /* with nothing seen, before and after each call */
+};
+
+/* The nearest row that greedy steps find on the layers above `layer`, from an entry that stands on
+ * so many layers. */
+uint32_t hnsw_descend_draft(const struct hnsw_draft *draft, uint32_t entry, unsigned layers,
+                            unsigned layer);
+/* Fills an empty list with the nearest rows that a walk over one layer finds from `start` on. */
+void hnsw_walk_draft(const struct hnsw_draft *draft, unsigned layer, uint32_t start,
+                     struct near_list *nearest);
 
 #endif

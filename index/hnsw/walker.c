@@ -120,6 +120,7 @@ void walker__forget(struct walker *w)
 void walker__give(struct walker_pool *pool, struct walker *w)
 {
     walker__forget(w);
+    memset(&w->so_far, 0, sizeof(w->so_far));
     mutex_lock(&pool->lock);
     w->next = pool->idle;
     pool->idle = w;

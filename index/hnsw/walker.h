@@ -29,14 +29,14 @@ struct walker {
     float keys[WALKER_NODES * HNSW_LIST_MAX];
     struct {
         size_t candidates, expanded, visits;
-    } so_far; /* of a walk that can be continued */
+    } so_far; /* of a walk with `candidates`; zero between searches */
 };
 
 struct walker_pool;
 
 /* Lends a walker with nothing seen. SHOAL_ENOMEM. */
 enum shoal_err walker__take(struct walker_pool *pool, struct walker **out, struct errbuf *why);
-/* Clears what was seen and keeps the walker for the next search. */
+/* Clears what was seen and counted, and keeps the walker for the next search. */
 void walker__give(struct walker_pool *pool, struct walker *w);
 
 /* Clears what was seen, for a walker that is kept. */
