@@ -4,7 +4,7 @@
  * others.
  *
  * How it goes. For a plan with one ranking, each shard takes its next best rows as long as these
- * add to its best groups (shard/shard_pass.c). If that leaves groups missing or short, the plan is
+ * add to its best groups (shard/search/pass.h). If that leaves groups missing or short, the plan is
  * asked again, without the points that are known and the groups that are full, and then for the
  * groups that are best and lack hits. The rounds are bounded: a group may come with fewer hits than
  * there are, as the servers have it that clients know this from.

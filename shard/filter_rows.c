@@ -25,10 +25,11 @@ struct evaluation {
     const struct generation *g;
     struct row_set *out;
     const struct filter_forms *forms;
-    struct filter_trace *trace;
+    struct filter_result *result;
     uint64_t deadline_ns;
     uint32_t until_look;
-    uint64_t matches;        /* among the payloads that were read */
+    uint64_t asked;          /* payloads that were read */
+    uint64_t matches;        /* among these */
     uint64_t step;           /* mean distance between the rows of a sample; 0: all are asked */
     uint64_t skip;           /* rows before the next one of the sample */
     struct rand_seeded rand; /* of the sample */
@@ -119,7 +120,7 @@ static enum shoal_err ask_point(struct evaluation *e, const struct row_place *pl
                                 struct errbuf *why)
 {
     bool matches = false;
-    e->trace->asked++;
+    e->asked++;
     enum shoal_err rc = shard__matches(&e->bound, point, payload, &matches, why);
     if (rc != SHOAL_OK) {
         return rc;
@@ -255,11 +256,12 @@ static enum shoal_err ask_sample(struct evaluation *e, const struct rows *maybe,
     }
     e->step = e->skip = 0;
     if (e->matches < wanted) {
-        e->trace->asked = 0; /* They are all read again. */
+        e->asked = 0; /* They are all read again. */
         row_set_release(&rows);
         return rc;
     }
-    e->trace->share = (float)e->matches / (float)e->trace->asked;
+    e->result->is_lazy = true;
+    e->result->share = (float)e->matches / (float)e->asked;
     row_set_release(e->out);
     *e->out = rows;
     return rc;
@@ -280,11 +282,12 @@ static enum shoal_err ask_open(struct evaluation *e, struct arena *arena,
     }
     row_set_fill(&open, e->g, &between);
     rc = ask_sample(e, &found->maybe, open.len, why);
-    if (e->view_kind == VIEW_SHORT && open.len >= SHARD_LONG_POINTS && e->trace->share == 0) {
+    if (e->view_kind == VIEW_SHORT && open.len >= SHARD_LONG_POINTS && !e->result->is_lazy) {
         e->view_kind = VIEW_TOO_SHORT;
-    } else if (rc == SHOAL_OK && open.len > 0 && e->trace->share == 0) {
+    } else if (rc == SHOAL_OK && open.len > 0 && !e->result->is_lazy) {
         rc = open.len > e->g->points / WALK_COST ? ask_many(e, &open, why) : ask_few(e, &open, why);
     }
+    e->result->trace.asked = e->asked;
     row_set_release(&open);
     return rc;
 }
@@ -333,10 +336,10 @@ static enum shoal_err ask_state(struct evaluation *e, struct generation **g, str
     if (rc != SHOAL_OK) {
         goto done;
     }
-    e->trace->tenants = found.tenants;
-    e->trace->tenant = found.tenant;
-    e->trace->unindexed = found.unindexed;
-    (void)slice_put(e->trace->key, sizeof(e->trace->key), 0, found.first_key);
+    e->result->tenants = found.tenants;
+    e->result->tenant = found.tenant;
+    e->result->trace.unindexed = found.unindexed;
+    (void)slice_put(e->result->trace.key, sizeof(e->result->trace.key), 0, found.first_key);
 done:
     arena_release(&arena);
     shard__view_end(&v);
@@ -354,11 +357,11 @@ static bool names_few_ids(const struct filter *f, const struct generation *g)
 
 enum shoal_err filter_rows(struct shard *s, const struct filter *f,
                            const struct filter_forms *forms, uint64_t deadline_ns,
-                           struct generation **g, struct row_set *out, struct filter_trace *trace,
+                           struct generation **g, struct row_set *out, struct filter_result *result,
                            struct errbuf *why)
 {
     *out = (struct row_set){ .parts = NULL };
-    *trace = (struct filter_trace){ .asked = 0 };
+    *result = (struct filter_result){ .is_lazy = false };
     struct evaluation e = {
         .shard = s,
         .filter = f,
@@ -366,7 +369,7 @@ enum shoal_err filter_rows(struct shard *s, const struct filter *f,
         .g = *g,
         .out = out,
         .forms = forms != NULL ? forms : &bitmaps,
-        .trace = trace,
+        .result = result,
         .deadline_ns = deadline_ns,
         .until_look = DEADLINE_POINTS,
     };
@@ -403,7 +406,7 @@ static enum shoal_err ask_numbers(struct evaluation *e, const struct shard_view 
     if (rc != SHOAL_OK) {
         goto done;
     }
-    if (e->trace->share > 0) {
+    if (e->result->is_lazy) {
         *out = found->maybe;
     } else if (row_set_numbers(&asked, v->g, arena, &matching) != SHOAL_OK ||
                rows_or(arena, &found->sure, &matching, out) != SHOAL_OK) {
@@ -419,23 +422,23 @@ enum shoal_err filter_row_numbers(struct shard *s, const struct shard_view *v,
                                   const struct filter *f, uint64_t deadline_ns, struct arena *arena,
                                   struct rows *out, struct errbuf *why)
 {
-    struct filter_trace trace;
-    return filter_row_numbers_lazy(s, v, f, &bitmaps, deadline_ns, arena, out, &trace, why);
+    struct filter_result result;
+    return filter_row_numbers_lazy(s, v, f, &bitmaps, deadline_ns, arena, out, &result, why);
 }
 
 enum shoal_err filter_row_numbers_lazy(struct shard *s, const struct shard_view *v,
                                        const struct filter *f, const struct filter_forms *forms,
                                        uint64_t deadline_ns, struct arena *arena, struct rows *out,
-                                       struct filter_trace *trace, struct errbuf *why)
+                                       struct filter_result *result, struct errbuf *why)
 {
-    *trace = (struct filter_trace){ .asked = 0 };
+    *result = (struct filter_result){ .is_lazy = false };
     struct evaluation e = {
         .shard = s,
         .filter = f,
         .view = v,
         .g = v->g,
         .forms = forms,
-        .trace = trace,
+        .result = result,
         .deadline_ns = deadline_ns,
         .until_look = DEADLINE_POINTS,
     };

@@ -27,15 +27,21 @@ struct filter_forms {
     uint32_t sample_matches, sample_max;
 };
 
-/* How a filter was evaluated. */
+/* How a filter was evaluated. It only reports. */
 struct filter_trace {
     uint64_t asked;     /* payloads that were read */
-    float share;        /* of the rows, how many match, if the filter is lazy; else 0 */
     uint32_t unindexed; /* conditions without an index */
     char key[64];       /* field of the first of them, possibly cut */
+};
+
+/* What is known of the rows that a filter has given. */
+struct filter_result {
+    bool is_lazy; /* They only may match, and the caller tests those that it uses. */
+    float share;  /* if it is lazy: of the rows, how many match */
     /* The tenant to whom all rows belong, as in struct filter_found. */
     uint64_t tenants;
     struct field_value tenant;
+    struct filter_trace trace;
 };
 
 /* `forms` NULL: bitmaps only. *g is a generation that the caller has pinned. The call may replace
@@ -44,7 +50,7 @@ struct filter_trace {
 SHOAL_MUST_CHECK enum shoal_err filter_rows(struct shard *s, const struct filter *f,
                                             const struct filter_forms *forms, uint64_t deadline_ns,
                                             struct generation **g, struct row_set *out,
-                                            struct filter_trace *trace, struct errbuf *why);
+                                            struct filter_result *result, struct errbuf *why);
 
 struct shard_view;
 
@@ -58,6 +64,6 @@ SHOAL_MUST_CHECK enum shoal_err filter_row_numbers(struct shard *s, const struct
 SHOAL_MUST_CHECK enum shoal_err filter_row_numbers_lazy(
     struct shard *s, const struct shard_view *v, const struct filter *f,
     const struct filter_forms *forms, uint64_t deadline_ns, struct arena *arena, struct rows *out,
-    struct filter_trace *trace, struct errbuf *why);
+    struct filter_result *result, struct errbuf *why);
 
 #endif

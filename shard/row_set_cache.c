@@ -65,20 +65,25 @@ static void keep(struct cached_rows *e, struct buf *key, const struct row_set *r
     atomic_store(&e->is_locked, false);
 }
 
+/* The cache keeps no results. So it takes only rows with an empty one, and a search is planned and
+ * reported the same with and without it. */
+static bool is_empty(const struct filter_result *r)
+{
+    return !r->is_lazy && r->tenants == 0 && r->trace.asked == 0 && r->trace.unindexed == 0;
+}
+
 enum shoal_err filter_rows_cached(struct shard *s, const struct filter *f,
                                   const struct filter_forms *forms, uint64_t deadline_ns,
                                   struct generation **g, struct row_set *out,
-                                  struct filter_trace *trace, struct errbuf *why)
+                                  struct filter_result *result, struct errbuf *why)
 {
     const struct generation *of_key = *g;
     SCOPED(buf_release) struct buf key = buf_make(KEY_BYTES_MAX);
     struct cached_rows *e = make_key(s, f, forms->listed_max, *g, &key);
-    *trace = (struct filter_trace){ .asked = 0 };
+    *result = (struct filter_result){ .is_lazy = false };
     if (!look_up(e, &key, out)) {
-        TRY(filter_rows(s, f, forms, deadline_ns, g, out, trace, why));
-        /* Only what has an empty trace is kept, so a plan is the same with and without the cache.
-         */
-        if (*g == of_key && trace->asked == 0 && trace->unindexed == 0 && trace->tenants == 0) {
+        TRY(filter_rows(s, f, forms, deadline_ns, g, out, result, why));
+        if (*g == of_key && is_empty(result)) {
             keep(e, &key, out);
         }
     }

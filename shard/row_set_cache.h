@@ -26,10 +26,8 @@ struct row_set_cache {
 
 void row_set_cache_release(struct row_set_cache *c);
 /* As filter_rows, but `forms` is not NULL, and the caller must not change the set. */
-SHOAL_MUST_CHECK enum shoal_err filter_rows_cached(struct shard *s, const struct filter *f,
-                                                   const struct filter_forms *forms,
-                                                   uint64_t deadline_ns, struct generation **g,
-                                                   struct row_set *out, struct filter_trace *trace,
-                                                   struct errbuf *why);
+SHOAL_MUST_CHECK enum shoal_err filter_rows_cached(
+    struct shard *s, const struct filter *f, const struct filter_forms *forms, uint64_t deadline_ns,
+    struct generation **g, struct row_set *out, struct filter_result *result, struct errbuf *why);
 
 #endif

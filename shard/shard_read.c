@@ -364,7 +364,7 @@ static enum shoal_err count(struct shard *s, const struct filter *filter, uint32
                             uint64_t *out, struct errbuf *why)
 {
     struct row_set rows;
-    struct filter_trace trace;
+    struct filter_result result;
     const struct filter_forms forms = { .listed_max = UINT32_MAX,
                                         .sample_matches = sample_matches,
                                         .sample_max = UINT32_MAX };
@@ -372,12 +372,12 @@ static enum shoal_err count(struct shard *s, const struct filter *filter, uint32
         return count_points(s, filter, out, why);
     }
     struct generation *g = shard__pin(s);
-    enum shoal_err rc = filter_rows(s, filter, &forms, 0, &g, &rows, &trace, why);
+    enum shoal_err rc = filter_rows(s, filter, &forms, 0, &g, &rows, &result, why);
     generation_unref(g);
     if (rc != SHOAL_OK) {
         return rc;
     }
-    *out = trace.share > 0 ? (uint64_t)((double)trace.share * (double)rows.len) : rows.len;
+    *out = result.is_lazy ? (uint64_t)((double)result.share * (double)rows.len) : rows.len;
     row_set_release(&rows);
     return SHOAL_OK;
 }

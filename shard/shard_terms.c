@@ -49,9 +49,9 @@ static enum shoal_err count_matching(struct shard *s, const struct shard_count_t
                                      struct shard_terms *out, struct errbuf *why)
 {
     struct generation *g = shard__pin(s);
-    struct filter_trace trace;
+    struct filter_result result;
     struct row_set rows;
-    enum shoal_err rc = filter_rows(s, q->filter, NULL, q->deadline_ns, &g, &rows, &trace, why);
+    enum shoal_err rc = filter_rows(s, q->filter, NULL, q->deadline_ns, &g, &rows, &result, why);
     if (rc != SHOAL_OK) {
         generation_unref(g);
         return rc;

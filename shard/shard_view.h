@@ -7,7 +7,7 @@
  *     shard_condition.c  whether a single point matches a filter
  *     filter_rows.c      the rows that a filter lets through
  *     filter_walk.c      the points that a filter lets through, by id
- *     shard_search.h     search, and the files it consists of
+ *     search/            searches
  *
  * Vectors lie in the generation; ids, versions and payloads in state.mdb. A writer changes the two
  * one after the other, so a view takes both at the same applied index.
@@ -62,9 +62,20 @@ const struct shard_config *shard__config(const struct shard *s);
 void shard__space_options(struct shard *s, uint32_t space, struct space_options *out);
 /* state.mdb, for reads that need no generation of the same applied index. */
 struct state *shard__state(struct shard *s);
-/* The factor on the effort of a search that names no ef or nprobe. */
-float shard__effort_factor(const struct shard *s, const struct shard_query *q,
-                           enum effort_class of);
+
+/* --- live recall ------------------------------------------------------------------------------ */
+
+struct recall_answer;
+
+/* The factor on the effort of a search for k hits that names no ef or nprobe. */
+float shard__effort_factor(const struct shard *s, uint32_t space, enum effort_class of, uint32_t k);
+/* Called after a search that an index answered. Now and then the search is repeated later, by a
+ * scan, to measure recall (recall_sampler.h) and, if it gives feedback, to adjust the effort. */
+void shard__offer_sample(struct shard *s, const struct recall_answer *answer);
+/* shard_search for the recall sampler, whose query is exact. It spares vectors that are on the
+ * disk, since reading them all would push the codes out of memory. */
+SHOAL_MUST_CHECK enum shoal_err shard__search_sample(struct shard *s, const struct shard_query *q,
+                                                     struct shard_hit *hits, size_t *n_out);
 
 /* --- views ------------------------------------------------------------------------------------ */
 

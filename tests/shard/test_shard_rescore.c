@@ -1,9 +1,10 @@
 /* Searches on a node that lacks memory, where the best rows of all segments are rescored together.
  */
 #define WORLD_DIM 64u
+#include "tests/shard/test_search_support.h"
 #include "tests/shard/test_shard_world.h"
 
-#include "shard/shard_search.h"
+#include "shard/segment/segment_file.h"
 #include "shard/upkeep/build_budget.h"
 
 #define ROWS 6000u
@@ -25,8 +26,10 @@ static void check_hits(struct world *w, uint32_t k)
         float query[WORLD_DIM];
         test_vector(&w->rand.source, w->config.schema.spaces[0].distance, WORLD_DIM, query);
         const struct shard_query q = { .vector = query, .k = k, .params = { .nprobe = ROWS } };
-        const struct search s = { .shard = w->shard, .q = &q, .space = { .kind = VECTOR_DENSE } };
-        assert_true(search__spare_candidates(&s) > 0);
+        struct stepper s;
+        stepper_open(&s, w->shard, &q, (struct search_aim){ .is_sample = false });
+        assert_true(s.plan.candidates_len > k);
+        stepper_close(&s);
         assert_int_equal(shard_search(w->shard, &q, hits, &len, &plan, NULL), SHOAL_OK);
         assert_int_equal(len, k);
         assert_true(plan.lists > 0);
@@ -42,6 +45,17 @@ static void check_hits(struct world *w, uint32_t k)
         }
     }
     assert_true(found * 100 >= (size_t)QUERIES * k * 97);
+}
+
+/* Why the first step of a search for up to K_MAX hits is not the last. */
+static enum search_repeat first_outcome(struct world *w, const struct shard_query *q)
+{
+    struct shard_hit hits[K_MAX];
+    struct stepper s;
+    stepper_open(&s, w->shard, q, (struct search_aim){ .is_sample = false });
+    const enum search_repeat repeat = stepper_step(&s, hits).repeat;
+    stepper_close(&s);
+    return repeat;
 }
 
 /* The first rows of each segment differ by less than their codes can tell. Together they are more
@@ -72,11 +86,38 @@ static void check_near_copies(struct world *w)
     memcpy(query, w->points[ROWS - 1].vector, sizeof(query));
     query[0] += 0.1f;
     const struct shard_query q = { .vector = query, .k = 10, .params = { .nprobe = ROWS } };
+    assert_int_equal(first_outcome(w, &q), SEARCH_CODES_ARE_TOO_CLOSE);
     assert_int_equal(shard_search(w->shard, &q, hits, &len, &plan, NULL), SHOAL_OK);
     assert_int_equal(world_truth(w, query, &all, q.k, truth), len);
     for (size_t i = 0; i < len; i++) {
         assert_float_equal(hits[i].score, truth[i].score, 1e-5);
     }
+}
+
+/* The map from ordinals to vectors is damaged, but the index still finds the vectors. */
+static void check_missing_vectors(struct world *w)
+{
+    static uint32_t nowhere[ROWS];
+    struct shard_hit hits[K_MAX];
+    struct shard_plan plan;
+    size_t len = 0;
+    const uint32_t last = ROWS - 1;
+    const struct shard_query q = { .vector = w->points[last].vector,
+                                   .k = 10,
+                                   .params = { .nprobe = ROWS } };
+    struct generation *g = shard__pin(w->shard);
+    struct slice *positions = &g->segments[0].segment->spaces[0].parts[SPACE_POSITIONS];
+    const struct slice intact = *positions;
+    memset(nowhere, 0xff, sizeof(nowhere));
+    *positions = slice_make(nowhere, intact.len);
+    const enum search_repeat repeat = first_outcome(w, &q);
+    const enum shoal_err rc = shard_search(w->shard, &q, hits, &len, &plan, NULL);
+    *positions = intact;
+    generation_unref(g);
+    assert_int_equal(repeat, SEARCH_VECTOR_IS_MISSING);
+    assert_int_equal(rc, SHOAL_OK);
+    assert_int_equal(len, q.k);
+    assert_int_equal(world_number(&hits[0].id), last);
 }
 
 static void check_world(enum element element, enum distance distance)
@@ -106,6 +147,9 @@ static void check_world(enum element element, enum distance distance)
     assert_true(world_info(w).segments > 1);
     if (copies > 0) {
         check_near_copies(w);
+    }
+    if (distance == DISTANCE_COSINE) {
+        check_missing_vectors(w);
     }
     check_hits(w, 1);
     check_hits(w, K_MAX);

@@ -4,7 +4,7 @@
 #include "base/metrics.h"
 #include "shard/segment/segment_file.h"
 #include "shard/shard_private.h"
-#include "shard/shard_search.h"
+#include "shard/shard_view.h"
 
 #define K 10u
 #define POINTS 3000u
@@ -201,7 +201,7 @@ static void test_other_searches_give_no_feedback(void **state)
             search_sampled(w, &q, hits);
         }
         assert_int_equal(sampled(w), (i + 1) * EFFORT_ROUND_SAMPLES * K);
-        assert_true(shard__effort_factor(w->shard, &q, EFFORT_DEFAULT) == 1);
+        assert_true(shard__effort_factor(w->shard, q.space, EFFORT_DEFAULT, q.k) == 1);
     }
 }
 
@@ -223,9 +223,15 @@ static void test_a_sample_counts_beside_writes(void **state)
     const uint32_t fifth = world_number(&hits[4].id);
     world_delete(w, second, second + 1, 1);
     world_put(w, &fifth, 1);
-    plan = (struct shard_plan){ .segments = 1 };
-    const struct search overtaken = { .shard = w->shard, .q = &q, .g = g, .plan = &plan };
-    search__offer_sample(&overtaken, hits, K);
+    const struct recall_answer overtaken = { .q = &q,
+                                             .vector_bytes = sizeof(w->points[3].vector),
+                                             .distance = g->schema.spaces[0].distance,
+                                             .hits = hits,
+                                             .len = K,
+                                             .applied = g->applied,
+                                             .gives_feedback = true,
+                                             .recall = EFFORT_RECALL_DEFAULT };
+    shard__offer_sample(w->shard, &overtaken);
     recall_sampler_wait(&w->shard->sampler);
     assert_int_equal(sampled(w), K - 2);
     assert_int_equal(found(w), K - 2);

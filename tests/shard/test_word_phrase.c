@@ -307,13 +307,13 @@ static uint64_t payloads_read(struct fixture *f, const char *json, uint64_t matc
 {
     struct generation *g = shard__pin(f->rig.shard);
     struct row_set rows;
-    struct filter_trace trace;
-    assert_int_equal(filter_rows(f->rig.shard, test_filter(json), NULL, 0, &g, &rows, &trace, NULL),
-                     SHOAL_OK);
+    struct filter_result result;
+    assert_int_equal(
+        filter_rows(f->rig.shard, test_filter(json), NULL, 0, &g, &rows, &result, NULL), SHOAL_OK);
     assert_int_equal(rows.len, matches);
     row_set_release(&rows);
     generation_unref(g);
-    return trace.asked;
+    return result.trace.asked;
 }
 
 /* A third of them have the phrase "red fox", and all have its words. */

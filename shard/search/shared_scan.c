@@ -1,7 +1,8 @@
+/* The shared scan of a batch. Its header lies in shard/, since the coordinator makes it. */
 #include "shard/shared_scan.h"
 
 #include "base/mem.h"
-#include "shard/shard_search.h"
+#include "shard/search/step.h"
 
 #include <assert.h>
 
@@ -35,7 +36,7 @@ void shared_scan_release(struct shared_scan *scan)
 }
 
 /* NULL: out of memory. */
-static struct scanned_segment *find_or_add(const struct search *s, uint64_t id, bool *is_new)
+static struct scanned_segment *find_or_add(const struct search_scope *s, uint64_t id, bool *is_new)
 {
     struct shared_scan *scan = s->q->shared_scan;
     SCOPED_LOCK(&scan->lock);
@@ -54,7 +55,7 @@ static struct scanned_segment *find_or_add(const struct search *s, uint64_t id, 
     return e;
 }
 
-static enum shoal_err make_key(const struct search *s, const struct segment *segment,
+static enum shoal_err make_key(const struct search_scope *s, const struct segment *segment,
                                const struct index_filter *f, struct buf *key)
 {
     const uint32_t space[] = { s->q->space, s->space.distance };
@@ -63,7 +64,7 @@ static enum shoal_err make_key(const struct search *s, const struct segment *seg
     return f == NULL ? SHOAL_OK : buf_append(key, f->allowed, bytes);
 }
 
-static enum shoal_err scan_for_all(const struct search *s, const struct segment *segment,
+static enum shoal_err scan_for_all(const struct search_scope *s, const struct segment *segment,
                                    struct index_query q, struct scanned_segment *e,
                                    struct errbuf *why)
 {
@@ -87,16 +88,17 @@ static enum shoal_err scan_for_all(const struct search *s, const struct segment 
     return SHOAL_OK;
 }
 
-enum shoal_err search__scan_shared(struct search *s, const struct segment *segment,
+enum shoal_err search__scan_shared(struct search_step *step, const struct segment *segment,
                                    const struct index_query *q, size_t *n_out, struct errbuf *why)
 {
+    const struct search_scope *s = step->plan->scope;
     const struct shared_scan *scan = s->q->shared_scan;
     size_t own = 0;
     while (own < scan->len && scan->vectors[own] != s->q->vector) {
         own++;
     }
     if (own == scan->len || q->k > scan->k || (q->filter != NULL && q->filter->listed != NULL)) {
-        return segment_search(segment, s->q->space, q, s->room, n_out, why);
+        return segment_search(segment, s->q->space, q, step->room, n_out, why);
     }
     bool is_first = false;
     SCOPED(buf_release) struct buf key = buf_make(INDEX_ROWS_MAX);
@@ -115,11 +117,11 @@ enum shoal_err search__scan_shared(struct search *s, const struct segment *segme
                       (is_first || slice_equal(buf_slice(&e->key), buf_slice(&key)));
     if (fits) {
         *n_out = e->len < q->k ? e->len : q->k;
-        memcpy(s->room, hits + (own * e->len), *n_out * sizeof(*hits));
-        s->shared_segments++;
+        memcpy(step->room, hits + (own * e->len), *n_out * sizeof(*hits));
+        step->tally.shared++;
     }
     if (atomic_fetch_and(&e->left, ~(1U << own)) == 1U << own) { /* It was the last. */
         mem_free(atomic_exchange(&e->hits, NULL));
     }
-    return fits ? SHOAL_OK : segment_search(segment, s->q->space, q, s->room, n_out, why);
+    return fits ? SHOAL_OK : segment_search(segment, s->q->space, q, step->room, n_out, why);
 }

@@ -1,14 +1,7 @@
-/* The groups of a pass (shard_pass.c): which rows can be in the coordinator's groups, and when a
- * shard has found enough. The rules for keys are those of query/groups.h.
- *
- * A row is rejected if all its groups have enough better rows. A shard that has all points also
- * rejects the rows of groups that are worse than the best ones. Keys are known by their hashes.
- *
- * If the key has an index, the pass only finds the groups. The coordinator then fills them by a
- * filter, which is cheap wherever their rows lie. */
+#include "shard/search/groups.h"
+
 #include "base/array.h"
 #include "base/json/json_skim.h"
-#include "shard/shard_search.h"
 
 #define BYTES_MAX ((size_t)256 << 20)
 
@@ -25,21 +18,26 @@ struct keying {
     enum shoal_err rc;
 };
 
-enum shoal_err search__groups_begin(struct search *s, struct store_txn *txn, struct errbuf *why)
+enum shoal_err search__groups_begin(struct search_groups *g, const struct shard_groups *q,
+                                    uint32_t enough, const struct state *state,
+                                    struct store_txn *txn, struct errbuf *why)
 {
-    struct search_groups *g = &s->pass.groups;
-    const struct shard_view view = { .txn = txn, .state = shard__state(s->shard) };
+    const struct shard_view view = { .txn = txn, .state = state };
     struct field f;
-    arena_release(&g->arena);
-    *g = (struct search_groups){ .places.arena = &g->arena };
+    *g = (struct search_groups){ .q = q, .enough = enough, .places.arena = &g->arena };
     arena_init(&g->arena, BYTES_MAX);
-    TRY(json_path_parse(s->q->groups.key, &g->arena, &g->path, why));
-    const enum shoal_err rc = shard__field(&view, s->q->groups.key, &g->arena, &f, why);
+    TRY(json_path_parse(q->key, &g->arena, &g->path, why));
+    const enum shoal_err rc = shard__field(&view, q->key, &g->arena, &f, why);
     if (rc == SHOAL_OK && (f.type == FIELD_KEYWORD || f.type == FIELD_UUID ||
                            (f.type == FIELD_INTEGER && f.lookup))) {
-        s->pass.q.groups.enough = 1;
+        g->enough = 1;
     }
     return rc == SHOAL_ENOTFOUND ? SHOAL_OK : rc;
+}
+
+void search__groups_end(struct search_groups *g)
+{
+    arena_release(&g->arena);
 }
 
 static bool check_key(void *arg, struct json_value v)
@@ -85,7 +83,7 @@ static bool count_key(void *arg, struct json_value v)
     const size_t rank = scalar_from_json(v, &key) ? find_group(k, scalar_hash(&key)) : SIZE_MAX;
     struct group_count *c = rank == SIZE_MAX ? NULL : &k->g->counts[rank];
     if (c != NULL && c->rows < k->q->size && c->last_row != k->g->rows) {
-        k->g->held += rank < k->q->limit && c->rows < k->q->enough;
+        k->g->held += rank < k->q->limit && c->rows < k->g->enough;
         k->is_accepted = true;
         c->last_row = k->g->rows;
         c->rows++;
@@ -93,11 +91,10 @@ static bool count_key(void *arg, struct json_value v)
     return k->rc == SHOAL_OK;
 }
 
-enum shoal_err search__groups_judge(struct search *s, struct slice payload, bool *is_accepted,
-                                    struct errbuf *why)
+enum shoal_err search__groups_judge(struct search_groups *g, struct slice payload,
+                                    bool *is_accepted, struct errbuf *why)
 {
-    struct search_groups *g = &s->pass.groups;
-    struct keying k = { .g = g, .q = &s->q->groups };
+    struct keying k = { .g = g, .q = g->q };
     SCOPED(json_free) struct json_doc *doc = NULL;
     bool has_keys = false;
     *is_accepted = false;

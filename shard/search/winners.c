@@ -1,0 +1,103 @@
+#include "shard/search/winners.h"
+
+#include "base/page_faults.h"
+
+#include <assert.h>
+#include <inttypes.h>
+
+/* A point that was deleted since its row was found is left out. One that nobody can have deleted is
+ * hidden by a damaged page. */
+static enum shoal_err check_gone(const struct search_scope *s, struct store_txn *txn,
+                                 const struct point_id *id, struct errbuf *why)
+{
+    struct state_meta meta;
+    enum shoal_err rc = state_meta_get(shard__state(s->shard), txn, &meta, why);
+    if (rc != SHOAL_OK || meta.applied > s->g->applied) {
+        return rc;
+    }
+    char text[POINT_ID_TEXT_MAX];
+    (void)point_id_print(id, text);
+    return err_set(why, SHOAL_ECORRUPT, "state.mdb: point %s has a row and is not there", text);
+}
+
+enum shoal_err search__name_rows(const struct search_scope *s, const struct scan_hit *rows,
+                                 size_t len, struct state_batch *b, struct errbuf *why)
+{
+    for (b->len = 0; b->len < len && b->len < STATE_BATCH_MAX; b->len++) {
+        const struct row_place place = search_place(rows[b->len].row);
+        b->seen[b->len].payload = slice_make(NULL, 0);
+        const enum shoal_err rc = generation_id(s->g, &place, &b->seen[b->len].id);
+        if (rc != SHOAL_OK) {
+            const struct segment *segment = s->g->segments[place.segment].segment;
+            return err_set(why, rc, "segment %" PRIu64 ": the id of row %" PRIu32 " is damaged",
+                           segment_info(segment)->id, place.at);
+        }
+    }
+    return SHOAL_OK;
+}
+
+/* The points as they are by now: some may be gone, or changed so that they do not match any more.
+ */
+static enum shoal_err take_points(const struct search_scope *s, const struct scan_hit *rows,
+                                  size_t len, struct shard_hit *hits, size_t *n_out,
+                                  struct errbuf *why)
+{
+    struct state *state = shard__state(s->shard);
+    SCOPED(store_read_end) struct store_txn *txn = NULL;
+    TRY(store_read_begin(state_store(state), &txn, why));
+    SCOPED(shard__test_end)
+    struct shard_test test = { .state = state,
+                               .schema = &s->g->schema,
+                               .txn = txn,
+                               .filter = s->q->ids == NULL ? s->q->filter : NULL };
+    struct state_batch batch;
+    for (size_t i = 0; i < len; i++) {
+        const size_t at = i % STATE_BATCH_MAX;
+        if (at == 0) {
+            TRY(search__name_rows(s, rows + i, len - i, &batch, why));
+            TRY(state_batch_get(state, txn, &batch, false, why));
+        }
+        const struct state_seen *seen = &batch.seen[at];
+        bool met = batch.found[at];
+        if (!met) {
+            TRY(check_gone(s, txn, &seen->id, why));
+        } else if (seen->point.version > s->g->applied) {
+            TRY(shard__is_met(&test, &seen->id, &seen->point, &met, why));
+        }
+        if (met) {
+            hits[*n_out].id = seen->id;
+            hits[*n_out].score = rows[i].score;
+            hits[(*n_out)++].version = seen->point.version;
+        }
+    }
+    return SHOAL_OK;
+}
+
+/* Where vectors are not in memory, ids and points are likely to be missing as well. */
+void search__read_ahead(const struct search_scope *s, const struct scan_hit *rows, size_t len)
+{
+    bool on_disk = false;
+    for (size_t i = 0; i < len && !on_disk; i++) {
+        const size_t segment = search_place(rows[i].row).segment;
+        on_disk = segment != SIZE_MAX &&
+                  segment_is_on_disk(s->g->segments[segment].segment, s->q->space);
+    }
+    on_disk = on_disk && page_faults_are_recent(len);
+    for (size_t i = 0; i < len && on_disk; i++) {
+        const struct row_place place = search_place(rows[i].row);
+        if (place.segment != SIZE_MAX) {
+            segment_read_id_ahead(s->g->segments[place.segment].segment, place.at);
+        }
+    }
+    store_expect_disk(state_store(shard__state(s->shard)), on_disk);
+}
+
+enum shoal_err search__take_winners(const struct search_step *step, size_t len,
+                                    struct shard_hit *hits, size_t *n_out, struct errbuf *why)
+{
+    const struct search_scope *s = step->plan->scope;
+    *n_out = 0;
+    assert(len <= step->top.len);
+    search__read_ahead(s, step->top.hits, len);
+    return len > 0 ? take_points(s, step->top.hits, len, hits, n_out, why) : SHOAL_OK;
+}
