@@ -1,7 +1,6 @@
 #include "shard/search/trace.h"
 
 #include <math.h>
-#include <stdio.h>
 
 /* Each adds to the plan's text as much as fits. */
 static void put_words(struct shard_plan *p, const char *words)
@@ -15,6 +14,18 @@ static void put_number(struct shard_plan *p, const char *before, uint64_t n, con
     size_t len = slice_put(p->text, sizeof(p->text), strlen(p->text), slice_from_str(before));
     len = slice_put(p->text, sizeof(p->text), len, slice_decimal(n, room));
     (void)slice_put(p->text, sizeof(p->text), len, slice_from_str(after));
+}
+
+/* As "%.3f" for 0..1. That format takes more time than to plan the search. */
+static void put_recall(struct shard_plan *p, float recall)
+{
+    long left = lrint((double)recall * 1000);
+    char text[] = "0.000";
+    for (size_t i = strlen(text) - 1; i > 1; i--, left /= 10) {
+        text[i] = (char)('0' + (left % 10));
+    }
+    text[0] = (char)('0' + left);
+    put_words(p, text);
 }
 
 /* Payloads that were read because no index says what they hold. */
@@ -77,10 +88,8 @@ static void write_reads(struct shard_plan *p, const struct search_plan *plan)
         put_number(p, ", ", tenant_graphs, " of them the tenant's own");
     }
     if (p->effort > 0) {
-        char recall[32];
-        (void)snprintf(recall, sizeof(recall), "%.3f", (double)p->recall);
         put_number(p, " at effort ", p->effort, ", recall ");
-        put_words(p, recall);
+        put_recall(p, p->recall);
     }
 }
 
