@@ -15,7 +15,7 @@
  *               [value], [unit]
  *
  * A block's layout follows it as an empty table with BLOCK_IS_LAYOUT, in the name of its only
- * column. Releases that know no layouts pass over such a table. A fragment has a row's layout only
+ * column. A fragment has a row's layout only
  * if it has the whole row.
  *
  * A fragment has each block and cell that touches its text or the gap before it, with the whole

@@ -2,8 +2,8 @@
  * its file says of itself. Each chunk has the result, as "metadata".
  *
  * The head keeps the two apart, so that a new version of the file changes only its own fields:
- * "given_fields" is {"NAME": true, ..}, and "file_metadata" has the file's fields. Releases up to
- * 0.5.0 wrote neither. The fields that they stored stay until a client or the file replaces them.
+ * "given_fields" is {"NAME": true, ..}, and "file_metadata" has the file's fields. In a head
+ * without them, the fields stay until a client or the file replaces them.
  *
  * Private to documents*.c. Threads: pure functions. The errors are SHOAL_ENOMEM and SHOAL_ETOOBIG.
  */

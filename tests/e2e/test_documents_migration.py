@@ -177,6 +177,12 @@ def test_a_restore_converts_again(server: Shoald, source: str) -> None:
     check_converted(server, before)
 
 
+def test_a_collection_is_converted_when_it_wakes(server: Shoald) -> None:
+    before = fill(server, 5)
+    server.ok("POST", f"{API}/sleep")
+    check_converted(server, before)
+
+
 def test_kills_lose_nothing(server: Shoald) -> None:
     before = fill(server, 200)
     old = [p["id"] for p in before]
