@@ -26,16 +26,16 @@ struct ingest_file {
     const char *metadata; /* likewise */
     const char *original; /* a JSON object for a document in one piece, borrowed; may be NULL */
     uint64_t bytes;
-    int64_t modified_s;  /* for its document; 0: it is not sent, since earlier servers refuse it */
-    int64_t changed_ns;  /* when anything about it changed */
-    bool is_named;       /* it was given, not just found in a folder */
-    bool is_settled;     /* nothing is left to do for it as it is */
-    bool was_stored;     /* the collection had a document of this id before */
-    bool is_edited;      /* That document was made of other bytes. */
-    bool needs_ocr;      /* It has scans. Unless it is settled, only OCR is left to do. */
-    bool needs_original; /* It is settled, but for its original. */
-    char *id;            /* of its document */
-    char hash[17];       /* of its bytes; empty: not known yet */
+    int64_t modified_s;     /* for its document; 0: it is not sent */
+    int64_t changed_ns;     /* when anything about it changed */
+    bool is_named;          /* it was given, not just found in a folder */
+    bool is_settled;        /* nothing is left to do for it as it is */
+    bool was_stored;        /* the collection had a document of this id before */
+    bool is_edited;         /* That document was made of other bytes. */
+    bool needs_ocr;         /* It has scans. Unless it is settled, only OCR is left to do. */
+    bool needs_original;    /* It is settled, but for its original. */
+    char *id;               /* of its document */
+    char hash[17];          /* of its bytes; empty: not known yet */
     enum shoal_err problem; /* why it could not be read */
     /* of the sender */
     uint64_t bytes_sent; /* as far as they count for the progress */

@@ -68,7 +68,7 @@ SHOAL_MUST_CHECK enum shoal_err rest_settings_of(const struct catalog_collection
                                                  struct arena *arena,
                                                  struct collection_settings *out,
                                                  struct errbuf *why);
-/* Released versions took any value for some settings, so a wrong one only gets a warning. A client
+/* Some settings take any value, and a wrong one only gets a warning (rest_take_unused). A client
  * cannot parse a reply that repeats it; this puts the default in its place. */
 void rest_settings_reset_invalid(struct collection_settings *s);
 /* These write a struct collection_settings as "config" of a collection, and as "params" in it: what

@@ -9,8 +9,6 @@
 
 #include "server/service/call.h"
 
-/* This warning is for an `init_from` without a member, which released versions have accepted. */
-
 /* Creates the call's collection and returns when it is filled; after a failure it is deleted again.
  * The settings are completed as collection_copy.c describes. SHOAL_EINVAL: they do not
  * suit the source. SHOAL_ECONFLICT: its documents are being written or embedded, or either
