@@ -6,7 +6,7 @@
  *
  * A payload that is written with further lists in "_rule_readers" gets a joint list instead of both
  * members: its own names begin with "and1:", those that all further lists have with "and2:", and a
- * reader needs one of each. To earlier releases a joint list names nobody.
+ * reader needs one of each.
  *
  * This file checks what is written, and makes the condition that own.h enforces.
  *

@@ -88,7 +88,7 @@ struct shard_text {
 };
 
 /* The hits are for groups (query/groups.h). The shard leaves out those that fit into none, and
- * stops when its best groups have enough. Versions up to 0.5.0 ignore this, and give k hits. */
+ * stops when its best groups have enough. */
 struct shard_groups {
     struct slice key;    /* path; empty: no groups */
     uint32_t limit;      /* groups */
@@ -166,7 +166,7 @@ struct shard_fetch {
     bool attachment; /* SHARD_FETCH: return the point's attachment instead of the payload */
     uint32_t spaces; /* return the vectors of these spaces: a bit each */
     /* SHARD_SEARCH without with_payload: return the payloads anyway if together they have at most
-     * so many bytes (plan.has_payloads). Versions up to 0.4.0 ignore it. 0: return none. */
+     * so many bytes (plan.has_payloads). 0: return none. */
     uint32_t small_bytes;
     struct slice path; /* SHARD_FETCH: return an array of the values at this path instead of the
                           payload (json_path_walk_values); empty: the whole payload */
@@ -250,8 +250,7 @@ enum shard_until {
 };
 
 /* A write with guards is logged only if each of these points has this version at the write's place
- * in the log. The leader checks that, so guards are no part of the entry. Versions up to commit
- * 60f6744 ignore them. */
+ * in the log. The leader checks that, so guards are no part of the entry. */
 struct shard_guard {
     struct point_id id;
     uint64_t version; /* 0: there is no such point */
@@ -371,7 +370,7 @@ struct shard_request {
         struct shard_ask_words words;
         struct {
             const struct filter *filter; /* NULL: all points */
-            bool may_estimate;           /* Versions up to 0.5.0 ignore it. */
+            bool may_estimate;
         } count;
         struct {
             struct slice op;             /* as shard/state/op.h encodes it */
@@ -424,7 +423,7 @@ struct shard_answer {
     struct errbuf why;
     uint64_t took_ns;
     uint64_t seen; /* reads of points and WRITE: this entry of the log and all before it can be
-                      seen. 0: an earlier version does not say */
+                      seen */
     uint64_t work; /* reads of points and WRITE: steps of filters and edits (base/work.h) */
     /* SEARCH: hits; records[i] belongs to hits[i] and is there if `what` asks for anything. FETCH:
      * a record for each point that was found, in the order of the ids. SCROLL, ORDER: records. */

@@ -18,7 +18,7 @@
 static enum shoal_err print_create(struct buf *out, const char *what,
                                    const struct catalog_create *c)
 {
-    /* They are left out where no shard was split, so that earlier versions take the command. */
+    /* They are left out where no shard was split. */
     uint64_t ends[COLLECTION_SHARDS_MAX];
     struct catalog_numbers slots_ends = { .list = NULL };
     for (size_t i = 0; c->slots_ends != NULL && i < c->shards_len; i++) {

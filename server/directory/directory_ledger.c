@@ -14,7 +14,7 @@
 #define HEAD_BYTES 64
 
 /* The numbers of all asks are one list. The shares and the formers are lists of their own, which
- * earlier versions neither send nor read. */
+ * a process of 0.6.0 does not send or read. */
 struct lend_command {
     uint64_t numbers[ASK_LEN * LEDGER_ASKS_MAX];
     size_t numbers_len;

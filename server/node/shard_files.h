@@ -26,7 +26,7 @@ struct shard_files {
 struct shard_picture {
     uint64_t id;
     uint64_t applied, points;
-    uint64_t turn; /* that was heeded; an earlier version heeds none */
+    uint64_t turn; /* that was heeded; only a gateway of 0.6.0 checks it */
     struct snapshot_member *members;
     size_t members_len;
     struct arena arena; /* has the members; shard_files_end releases it */

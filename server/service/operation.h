@@ -42,7 +42,7 @@ enum option_flag {
     OPTION_LIMIT = 1024,
     OPTION_OFFSET = 2048,
     OPTION_FORCE = 4096,
-    /* Only routes under /v1 may take it. An earlier version ignores it on the others. */
+    /* Only routes under /v1 may take it. */
     OPTION_TENANT = 8192,
     OPTION_PARTIAL = 16384
 };

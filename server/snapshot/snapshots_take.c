@@ -158,9 +158,6 @@ static enum shoal_err take_from(struct taking *t, const struct catalog_shard *sh
     f.known = (struct snapshot_known){ hash64_seeded(&node, sizeof(node), number), stamps,
                                        kept_len };
     rc = shard_files_begin(&f, shard->id, &p, why);
-    if (rc == SHOAL_OK && p.turn != t->turn.turn) {
-        rc = err_set(why, SHOAL_EUNSUPPORTED, "a node runs an earlier version; upgrade it first");
-    }
     if (rc != SHOAL_OK) {
         goto done;
     }

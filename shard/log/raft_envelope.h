@@ -1,7 +1,7 @@
 /* Raft envelope: what the core reads of a message before raft does, and the field that it adds.
  *
  * A message is a protocol buffer (deps/raft/messages). The sender's history (log_history.h) is
- * appended as a field that raft does not know, so that raft and earlier versions pass over it.
+ * appended as a field that raft does not know, so that raft passes over it.
  *
  * Threads: pure functions. */
 #ifndef SHOAL_SHARD_RAFT_ENVELOPE_H

@@ -10,7 +10,7 @@
  * and its owner replaces it. Rejected: losing to any leader at once. A member with the abandoned
  * log often has the highest term, and the majority would then lose to it one by one.
  *
- * Earlier versions send no history. Only the terms in their appends are checked. */
+ * Of an append only the terms are checked. */
 #include "shard/log/log_format.h"
 #include "shard/log/rlog_core_parts.h"
 

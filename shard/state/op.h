@@ -54,7 +54,7 @@ enum op_kind {
     OP_KNOW = 14,
     /* Has one point. payloads[0] has any bytes, which become its *attachment*; none remove it. An
      * attachment goes when its point is deleted or replaced, and is no change of the point. Only
-     * a fetch that asks for it reads it. Versions up to commit 60f6744 do not know this kind. */
+     * a fetch that asks for it reads it. */
     OP_ATTACH = 15
 };
 

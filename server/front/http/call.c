@@ -51,8 +51,7 @@ enum shoal_err rest_body_or_empty(struct rest_call *call, struct json_value *out
 }
 
 /* The path, and the method where a path has two that write. No argument changes what is written, so
- * none counts. The text ends as most targets do, because versions up to commit 60f6744 hash the
- * whole target: the operator's repeat is then known across an upgrade. */
+ * none counts. The ending is a part of the ids that shards have stored. */
 static uint64_t hash_operation(const struct http_request *req, uint64_t seed)
 {
     static const char usual_query[] = "?wait=true";
