@@ -8,6 +8,7 @@
 #include "server/directory/directory_version.h"
 #include "server/directory/record_change.h"
 #include "server/documents/layout.h"
+#include "server/documents/move_lock.h"
 #include "server/documents/payload.h"
 #include "server/gateway/gateway_config.h"
 
@@ -35,22 +36,22 @@ static uint64_t deadline_in(const struct migration *m, uint64_t ns)
     return clock_mono_ns(gateway_clock(m->gateway)) + ns;
 }
 
-static void release_stores(struct migration *m)
+static void release_turns(struct migration *m)
 {
-    for (size_t i = 0; i < m->stores_len; i++) {
-        cluster_lock_release(&m->stores[i]);
+    for (size_t i = 0; i < m->turns_len; i++) {
+        cluster_lock_release(&m->turns[i]);
     }
     m->yield_ns = 0;
 }
 
-/* SHOAL_EEXISTS: the backups have the turn. */
-static enum shoal_err hold_stores(struct migration *m, struct errbuf *why)
+/* SHOAL_EEXISTS: a backup or a snapshot has the turn. */
+static enum shoal_err hold_turns(struct migration *m, struct errbuf *why)
 {
-    if (m->stores_len > 0 && m->yield_ns != 0 && deadline_in(m, 0) > m->yield_ns) {
+    if (m->yield_ns != 0 && deadline_in(m, 0) > m->yield_ns) {
         return SHOAL_EEXISTS;
     }
-    for (size_t i = 0; i < m->stores_len; i++) {
-        TRY(cluster_lock_try(&m->stores[i], deadline_in(m, LOOK_NS), why));
+    for (size_t i = 0; i < m->turns_len; i++) {
+        TRY(cluster_lock_try(&m->turns[i], deadline_in(m, LOOK_NS), why));
     }
     m->yield_ns = m->yield_ns != 0 ? m->yield_ns : deadline_in(m, TURN_NS);
     return SHOAL_OK;
@@ -60,12 +61,12 @@ enum shoal_err migration_run_continue(const struct migration_run *run)
 {
     struct migration *m = run->migration;
     while (!job_is_cancelled(&m->job) && cluster_lock_is_held(&m->lock)) {
-        const enum shoal_err held = hold_stores(m, run->why);
+        const enum shoal_err held = hold_turns(m, run->why);
         if (held != SHOAL_EEXISTS) {
             return held;
         }
         err_clear(run->why);
-        release_stores(m);
+        release_turns(m);
         (void)job_pause(&m->job, YIELD_MS);
     }
     return SHOAL_ECANCELED;
@@ -181,8 +182,9 @@ static enum shoal_err migrate(struct migration *m, const struct catalog_map *map
             *state = MIGRATION_WAITING;
             return SHOAL_OK;
         }
+        move_lock_init(&m->turns[0], directory_of(m), c->name);
         const enum shoal_err code = steps[done]->run(&run);
-        release_stores(m);
+        release_turns(m);
         TRY(code);
         TRY(record_done(&run, done + 1, &arena));
         log_info("a collection's documents have today's form", LOG_STR("collection", c->name));
@@ -252,9 +254,10 @@ enum shoal_err migration_start(struct migration *m, struct gateway *g,
 {
     m->gateway = g;
     cluster_lock_init(&m->lock, directory_of(m), "documents-migration");
-    for (; backups != NULL && backups_lock_name(backups, m->stores_len) != NULL; m->stores_len++) {
-        cluster_lock_init(&m->stores[m->stores_len], directory_of(m),
-                          backups_lock_name(backups, m->stores_len));
+    for (m->turns_len = 1; backups != NULL && backups_lock_name(backups, m->turns_len - 1) != NULL;
+         m->turns_len++) {
+        cluster_lock_init(&m->turns[m->turns_len], directory_of(m),
+                          backups_lock_name(backups, m->turns_len - 1));
     }
     m->job = (struct job){ .name = "migration",
                            .run = run_round,

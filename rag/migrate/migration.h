@@ -11,8 +11,8 @@
  * kill at any point, and beside requests. A failure is listed as a problem, and is tried again. No
  * step runs while the cluster has a process of the release before.
  *
- * A backup saves each shard at another moment, and could miss a point that moves between two. So
- * steps and backups take turns.
+ * A backup or a snapshot saves each shard at another moment, and could miss a point that moves
+ * between two. So steps take turns with both (server/documents/move_lock.h).
  *
  * To add a step, append it to the list in migration.c.
  *
@@ -30,9 +30,10 @@ struct migration {
     struct gateway *gateway;
     struct job job;
     struct cluster_lock lock;
-    struct cluster_lock stores[BACKUP_STORES_MAX]; /* the locks of the backups */
-    size_t stores_len;
-    uint64_t yield_ns; /* when the backups get their turn; 0: they have it */
+    /* The move lock of the collection at hand, and then the locks of the backups' stores. */
+    struct cluster_lock turns[1 + BACKUP_STORES_MAX];
+    size_t turns_len;
+    uint64_t yield_ns; /* when the others get their turn; 0: they have it */
     uint64_t *settled; /* the first shards of the collections that need nothing; ascending */
     size_t settled_len;
 };

@@ -8,6 +8,7 @@
 #include "server/catalog/refusals.h"
 #include "server/catalog/settings.h"
 #include "server/directory/vitals.h"
+#include "server/documents/move_lock.h"
 #include "server/gateway/gateway_sleep.h"
 #include "server/snapshot/archive.h"
 #include "server/snapshot/snapshots_private.h"
@@ -44,8 +45,9 @@ struct taking {
     struct sleep_turn turn;
     size_t failed_len;
     uint64_t failed[CATALOG_NODES_MAX]; /* nodes */
-    bool again;                         /* the last one of them failed halfway */
-    bool is_outdated;                   /* the collection that failed has changed meanwhile */
+    bool is_file;     /* Backups and sleep keep migrations out in their own ways. */
+    bool again;       /* the last one of them failed halfway */
+    bool is_outdated; /* the collection that failed has changed meanwhile */
 };
 
 static bool has_failed(const struct taking *t, uint64_t node)
@@ -287,16 +289,23 @@ static enum shoal_err take_shard(struct taking *t, const struct catalog_collecti
 }
 
 /* Half a copy would restore as if it were all. A restored one keeps its mark, and is saved with it.
- */
-static enum shoal_err check_filled(const struct catalog_collection *c, struct errbuf *why)
+ * Documents are held in their shards by the lock, which the caller releases. */
+static enum shoal_err make_ready(const struct taking *t, const struct catalog_collection *c,
+                                 struct cluster_lock *lock, struct errbuf *why)
 {
     struct collection_settings settings;
     SCOPED(arena_release) struct arena arena = arena_make(SETTINGS_ARENA_MAX);
     TRY(settings_parse(slice_from_str(c->settings), &arena, &settings, why));
-    return settings.copier == 0 || c->shards[0].restored
-               ? SHOAL_OK
-               : err_set(why, SHOAL_EUNAVAILABLE,
-                         "init_from is still filling `%s`; repeat when it has finished", c->name);
+    if (settings.copier != 0 && !c->shards[0].restored) {
+        return err_set(why, SHOAL_EUNAVAILABLE,
+                       "init_from is still filling `%s`; repeat when it has finished", c->name);
+    }
+    if (t->is_file && t->only == SNAPSHOT_WHOLE && c->shards_len > 1 && settings.embedder.len > 0) {
+        move_lock_init(lock, t->s->config.directory, c->name);
+        TRY_PREFIX(move_lock_await(lock, t->s->config.clock, t->deadline_ns, why), why,
+                   "collection %s", c->name);
+    }
+    return SHOAL_OK;
 }
 
 static enum shoal_err take_collection(struct taking *t, const struct catalog_collection *c,
@@ -309,7 +318,8 @@ static enum shoal_err take_collection(struct taking *t, const struct catalog_col
         t->is_outdated = true;
         return refuse_changed(why, c);
     }
-    TRY(check_filled(c, why));
+    SCOPED(cluster_lock_release) struct cluster_lock lock = { .directory = NULL };
+    TRY(make_ready(t, c, &lock, why));
     enum shoal_err rc = archive_put_collection(t->w, slice_from_str(c->name),
                                                slice_from_str(c->settings), &c->schema, why);
     if (rc == SHOAL_OK && t->only != SNAPSHOT_WHOLE) {
@@ -378,13 +388,12 @@ static enum shoal_err write_archive(struct taking *t, struct slice collection, c
     return archive_finish(w, &out->bytes, out->sha256, why);
 }
 
-static enum shoal_err take(struct snapshots *s, struct slice collection, size_t shard,
-                           const struct snapshot_reuse *reuse, uint64_t deadline_ns,
-                           char path[DISK_PATH_MAX], struct snapshot_file *out, struct errbuf *why)
+/* `t` says what is wanted. */
+static enum shoal_err take(struct taking t, struct slice collection, char path[DISK_PATH_MAX],
+                           struct snapshot_file *out, struct errbuf *why)
 {
-    struct taking t = { .s = s, .deadline_ns = deadline_ns, .only = shard, .reuse = reuse };
     *out = (struct snapshot_file){ .bytes = 0 };
-    enum shoal_err rc = snapshots_upload_path(s, path, why);
+    enum shoal_err rc = snapshots_upload_path(t.s, path, why);
     if (rc != SHOAL_OK) {
         return rc;
     }
@@ -410,7 +419,10 @@ enum shoal_err snapshots_take(struct snapshots *s, struct slice collection,
                               char path[DISK_PATH_MAX], struct snapshot_file *out,
                               struct errbuf *why)
 {
-    return take(s, collection, SNAPSHOT_WHOLE, reuse, deadline_ns, path, out, why);
+    const struct taking t = {
+        .s = s, .deadline_ns = deadline_ns, .only = SNAPSHOT_WHOLE, .reuse = reuse
+    };
+    return take(t, collection, path, out, why);
 }
 
 enum shoal_err snapshots_create(struct snapshots *s, struct slice collection, size_t shard,
@@ -418,7 +430,8 @@ enum shoal_err snapshots_create(struct snapshots *s, struct slice collection, si
 {
     char tmp[DISK_PATH_MAX];
     char path[DISK_PATH_MAX];
-    TRY(take(s, collection, shard, NULL, deadline_ns, tmp, out, why));
+    const struct taking t = { .s = s, .deadline_ns = deadline_ns, .only = shard, .is_file = true };
+    TRY(take(t, collection, tmp, out, why));
     snapshots__name(s, collection, shard, out->name);
     TRY(snapshots__keep(s, collection, tmp, out->name, out->sha256, path, why));
     struct stat st;

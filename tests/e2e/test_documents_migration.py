@@ -230,6 +230,19 @@ def test_no_point_moves_while_a_backup_is_made(tmp_path: Path, provider: Embedde
         check_converted(server, before)
 
 
+def test_a_snapshot_during_the_migration_has_every_chunk(server: Shoald) -> None:
+    before = fill(server, 200)
+    server.end()
+    server.start()
+    taken = []
+    while not server.times_logged(DONE) and len(taken) < rounds(4, 40):
+        taken.append(take_snapshot(server))
+    check_converted(server, before)
+    for location in taken:
+        server.ok("PUT", "/collections/docs/snapshots/recover", {"location": location})
+        check_converted(server, before)
+
+
 def test_without_room_documents_are_read_and_the_migration_waits(server: Shoald) -> None:
     padding = {"metadata": {"padding": random.Random(2).randbytes(8000).hex()}}
     lay_out_as_before(server, [document(f"d{i}") | padding for i in range(60)])
