@@ -41,7 +41,7 @@ def db(request: pytest.FixtureRequest, shoal: Any, relayed: Cluster) -> Iterator
 
 
 def refusal(db: Any, *request: object) -> Any:
-    with pytest.raises(Exception) as refused:  # noqa: PT011
+    with pytest.raises(Exception) as refused:
         db.call(*request)
     return refused.value
 
