@@ -67,10 +67,10 @@ enum err_about {
 
 /* What a program needs to know of an error besides its code, so that it never reads the text. */
 struct err_detail {
-    unsigned cause; /* an enum err_cause (base/err_cause.h); 0: none */
+    unsigned cause;         /* an enum err_cause (base/err_cause.h); 0: none */
+    unsigned retry_after_s; /* when the request may be repeated; 0: not known */
     /* These are set if a provider has refused. */
-    unsigned quote_len;     /* so many bytes at the end of the text are its reply */
-    unsigned retry_after_s; /* 0: it has named no time */
+    unsigned quote_len; /* so many bytes at the end of the text are its reply */
     char code[ERR_MEMBER_MAX + 1], param[ERR_MEMBER_MAX + 1]; /* of its error; may be empty */
 };
 

@@ -156,9 +156,8 @@ def test_a_copy_stays_in_the_zones_of_its_source(tmp_path):
         assert copy(server, zones=["eu"])[0] == 200
 
 
-def test_an_empty_init_from_warns_on_the_route_of_documents(server):
-    _, reply = copy(server, "/v1", embedder="old-embed", init_from={})
-    assert "nothing is copied" in reply["warning"]
+def test_an_empty_init_from_is_refused_on_the_route_of_documents(server):
+    refused(copy(server, "/v1", embedder="old-embed", init_from={}), 400, "collection")
 
 
 def test_vectors_are_not_passed_off_as_those_of_another_embedder(server):
