@@ -68,7 +68,11 @@ static struct err_detail detail_of(const char *json)
 static void test_clients_get_the_cause_and_the_retry_time(void **state)
 {
     (void)state;
-    const struct err_detail detail = { ERR_CAUSE_MODEL_COMING, 9, 3, "quota", "model" };
+    const struct err_detail detail = { .cause = ERR_CAUSE_MODEL_COMING,
+                                       .quote_len = 9,
+                                       .retry_after_s = 3,
+                                       .code = "quota",
+                                       .param = "model" };
     SCOPED(buf_release) struct buf json = buf_make(ERRBUF_TEXT_MAX);
     assert_int_equal(JSON_BUILD(&json, err_public_members(&detail)), SHOAL_OK);
     assert_string_equal(buf_cstr(&json), "{\"cause\":\"model_downloading\",\"retry_after_s\":3}");

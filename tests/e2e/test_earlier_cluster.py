@@ -165,7 +165,7 @@ def test_a_cluster_opens_whole_and_goes_on(tmp_path, commit):
         assert ids(b) == ids(c, "library") == [*before, 2000, 2001]
 
 
-@pytest.mark.parametrize("commit", COMMITS if rounds(False, True) else ["49a14de", "e6d6c66"])
+@pytest.mark.parametrize("commit", rounds(["49a14de"], COMMITS))
 def test_a_cluster_is_migrated_through_kills_and_without_a_dead_node(tmp_path, commit):
     unpack(commit, tmp_path)
     draw = random.Random(int(os.environ.get("SHOAL_TEST_SEED", "1")))

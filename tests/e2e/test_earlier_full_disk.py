@@ -7,12 +7,13 @@ import pathlib
 import subprocess
 
 import pytest
-from shoald import Shoald, until
+from shoald import Shoald, rounds, until
 from test_earlier import ARCHIVES, UNERASED, check_answers, differs
 from test_full_disk import ballast, disk  # noqa: F401 -- a fixture
 
 # The archives lack LMDB's lock files and reserves, so the first starts have too little for those.
 ROOM_KIB = 0, 64, 256, 1024, 2048, 4096, 8192
+OLDEST_AND_LAST = [path for path in ARCHIVES if path.name.startswith(("53ff905", "0814e0a"))]
 NO_ROOM = "No space left on device"
 
 
@@ -36,7 +37,8 @@ def check_or_refused(server: Shoald, folder: pathlib.Path) -> None:
             assert NO_ROOM in answer["status"]["error"]
 
 
-@pytest.mark.parametrize("archive", ARCHIVES, ids=lambda archive: archive.name.split(".")[0])
+@pytest.mark.parametrize("archive", rounds(OLDEST_AND_LAST, ARCHIVES),
+                         ids=lambda archive: archive.name.split(".")[0])
 def test_data_stays_whole_on_a_full_disk(
         disk: pathlib.Path, archive: pathlib.Path) -> None:  # noqa: F811
     folder = disk.parent

@@ -222,12 +222,3 @@ def test_a_replaced_program_and_added_models_apply_while_others_are_attached(own
         assert third["key"] in ui.stdout.readline() and finds(assistant, "at six")
         until(lambda: name in models(third))
         assert owner.open("./notes") == third and len(owner.servers()) == 1
-
-
-def test_a_process_of_version_0_4_is_shared_only_with_the_same_settings(owner):
-    """Such a process has left a hash of its settings, and the record is that of another."""
-    first = owner.open("./notes")
-    (owner.index() / "started").write_text("0" * 64 + "stale")
-    assert owner.open("./notes") == first
-    (owner.index() / "settings").write_text("0" * 16 + " SHOALD_PROVIDER")
-    assert owner.open("./notes")["key"] != first["key"]

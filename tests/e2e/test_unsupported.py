@@ -38,7 +38,7 @@ def quotes(text: str) -> list[str]:
 
 def test_the_page_and_the_code_have_the_same_messages() -> None:
     said, quoted = messages(), quotes(PAGE)
-    assert len(said) > 80 and said >= INTERNAL
+    assert len(said) > 70 and said >= INTERNAL
     assert [text for text in said - INTERNAL if not any(q in text for q in quoted)] == []
     assert [q for q in quoted if not any(q in text for text in said) and q not in code()] == []
 

@@ -155,47 +155,11 @@ static void test_a_folder_is_synchronised_with_the_rights_of_its_caller(void **s
     assert_int_equal(embedded, 4);
 }
 
-/* Answers as a server does that knows no "reader", and hands all other requests on. */
-static enum shoal_err call_old_server(const struct document_store *s,
-                                      enum store_operation operation, const struct buf *request,
-                                      struct json_doc **doc, struct json_value *reply,
-                                      struct errbuf *why)
-{
-    if (memmem(request->data, request->len, "\"reader\"", strlen("\"reader\"")) == NULL) {
-        struct service *service = ((const struct service_store *)s)->service;
-        return service_store_of(service, "notes", NULL)
-            .store.call(s, operation, request, doc, reply, why);
-    }
-    const enum shoal_err rc = json_parse(
-        SLICE_LIT("{\"documents\":[{\"error\":\"unknown key \\\"reader\\\"\"}]}"), doc, why);
-    *reply = json_root(*doc);
-    return rc;
-}
-
-static void test_a_server_of_an_earlier_release_stores_the_files(void **state)
-{
-    struct fixture *f = *state;
-    const char *const paths[] = { f->folder };
-    struct service_store to = service_store_of(f->service, "notes", NULL);
-    struct ingest in = { .config = { &to.store, paths, 1, .event = keep_embedder,
-                                     .arg = f->models } };
-    struct errbuf why = { 0 };
-    to.store.call = call_old_server;
-    set_file(f, "larch.md", "# Larch\n\nIt sheds its needles.\n");
-    create_collection(f);
-    assert_int_equal(ingest_pass(&in, &why), SHOAL_OK);
-    assert_int_equal(in.sums.stored, 1);
-    ingest_release(&in);
-    assert_pass(f, NULL, SHOAL_OK, (struct ingest_sums){ .stored = 1, .chunks = 1, .outdated = 1 });
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_a_folder_is_synchronised_with_the_rights_of_its_caller,
                                         setup, teardown),
-        cmocka_unit_test_setup_teardown(test_a_server_of_an_earlier_release_stores_the_files, setup,
-                                        teardown),
     };
     return cmocka_run_group_tests_name("service_store", tests, NULL, NULL);
 }

@@ -25,7 +25,9 @@ static void test_all_details_arrive_beside_the_longest_reason(void **state)
 {
     (void)state;
     SCOPED(buf_release) struct buf message = buf_make(WIRE_MESSAGE_MAX);
-    struct errbuf sent = { .detail = { ERR_CAUSE_CONTENT_FILTER, 20, 7200, "", "" } };
+    struct errbuf sent = {
+        .detail = { .cause = ERR_CAUSE_CONTENT_FILTER, .quote_len = 20, .retry_after_s = 7200 }
+    };
     memset(sent.text, 'x', sizeof(sent.text) - 1);
     memset(sent.detail.code, 1, ERR_MEMBER_MAX);
     memset(sent.detail.param, 2, ERR_MEMBER_MAX);
