@@ -102,6 +102,18 @@ static void take_field(void *arg, struct slice name, struct slice value)
     }
 }
 
+static enum shoal_err code_of(long status)
+{
+    switch (status) {
+    case 401:
+    case 403: return SHOAL_EDENIED;
+    case 404: return SHOAL_ENOTFOUND;
+    case 429: return SHOAL_ELIMITED;
+    case 501: return SHOAL_EUNSUPPORTED;
+    default: return status < 500 ? SHOAL_EINVAL : SHOAL_EUNAVAILABLE;
+    }
+}
+
 /* {"status": {"error": "<text>", "code": "<word>"}}; of a missing key, and of proxies, plain text.
  */
 static enum shoal_err refusal(const struct http_exchange *r, struct errbuf *why)
@@ -118,9 +130,9 @@ static enum shoal_err refusal(const struct http_exchange *r, struct errbuf *why)
     const long status = r->transfer.status;
     const bool is_denied = status == 401 || status == 403;
     const int len = (int)line_end(buf_slice(&r->answer), 0);
-    if (is_denied && doc != NULL && json_get(json_root(doc), "error", &v) &&
-        json_get_string(v, "message", &text)) { /* Paths under /v1 refuse in OpenAI's form. */
-        return err_receive(why, SHOAL_EDENIED, text, err_detail_of(v));
+    if (doc != NULL && json_get(json_root(doc), "error", &v) &&
+        json_get_string(v, "message", &text)) { /* OpenAI's form, whose codes are not ours. */
+        return err_receive(why, code_of(status), text, err_detail_of(v));
     }
     if (is_denied && len > 0) {
         return err_set(why, SHOAL_EDENIED, "%.*s", len, r->answer.data);

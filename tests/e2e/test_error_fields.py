@@ -53,6 +53,15 @@ def test_a_cause_reaches_python_from_two_processes_away(db: Any, relayed: Cluste
     assert refusal(db, "GET", "/collections/tools").cause == "collection_missing"
 
 
+@pytest.mark.parametrize("path", [NOTES + "/ask", "/v1/chat/completions"])
+def test_an_unknown_model_is_a_cause_in_each_form(db: Any, path: str) -> None:
+    chat = {"messages": [{"role": "user", "content": "Who?"}]}
+    body = {"question": "Who?"} if "ask" in path else chat
+    error = refusal(db, "POST", path, {"model": "none", **body})
+    assert (type(error).__name__, error.cause) == ("NotFound", "model_unknown")
+    assert "{" not in str(error)
+
+
 def test_no_text_gives_a_cause_or_a_retry_time(db: Any, relayed: Cluster) -> None:
     relayed[0].plan("embeddings", whole(400, {"error": {"message": BAIT}}))
     error = refusal(db, "POST", NOTES + "/search", {"text": "whale"})

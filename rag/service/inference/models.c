@@ -1,5 +1,6 @@
 #include "rag/service/inference/models.h"
 
+#include "base/err_cause.h"
 #include "base/scope.h"
 #include "models/providers/provider.h"
 #include "models/routing/alias_plan.h"
@@ -60,9 +61,11 @@ enum shoal_err models_choose(struct call *call, enum model_kind kind, struct sli
                            name.data, abilities[kinds[i]], other.name, abilities[kind]);
         }
     }
-    return err_set(&call->why, SHOAL_ENOTFOUND,
-                   "The model `%.*s` does not exist here; `%s` does, and GET /v1/models lists all",
-                   quoted(name), name.data, other.name);
+    return err_because(
+        &call->why, ERR_CAUSE_MODEL_UNKNOWN,
+        err_set(&call->why, SHOAL_ENOTFOUND,
+                "The model `%.*s` does not exist here; `%s` does, and GET /v1/models lists all",
+                quoted(name), name.data, other.name));
 }
 
 /* Lists the served models, and leaves room for `more` entries behind them. */
@@ -235,8 +238,10 @@ enum shoal_err models_get(struct call *call, struct slice name, struct model_ent
     }
     found = found != NULL ? found : find_by_other_name(&served, name);
     if (found == NULL) {
-        return err_set(&call->why, SHOAL_ENOTFOUND, "The model `%.*s` does not exist here",
-                       quoted(name), name.data);
+        return err_because(&call->why, ERR_CAUSE_MODEL_UNKNOWN,
+                           err_set(&call->why, SHOAL_ENOTFOUND,
+                                   "The model `%.*s` does not exist here", quoted(name),
+                                   name.data));
     }
     *out = *found;
     return SHOAL_OK;

@@ -112,7 +112,8 @@ enum shoal_err rest_form_event(enum route_form form, struct buf *out, enum shoal
                       KV_OBJECT("error", KV("message", text),
                                 KV("type", openai_type(rest_form_status(ROUTE_OPENAI, code))),
                                 param.len > 0 ? KV("param", param) : KV_NULL("param"),
-                                is_told ? KV("code", told) : KV("code", openai_code(code, why))));
+                                is_told ? KV("code", told) : KV("code", openai_code(code, why)),
+                                err_public_members(&why->detail)));
 }
 
 /* --- limits --------------------------------------------------------------------------------- */
