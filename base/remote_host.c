@@ -1,5 +1,7 @@
 #include "base/remote_host.h"
 
+#include <arpa/inet.h>
+#include <stdio.h>
 #include <string.h>
 #include <sys/socket.h>
 
@@ -42,4 +44,16 @@ struct remote_host remote_host_of(int fd)
     return (struct remote_host){
         .is_other_machine = !is_loopback && !IN6_ARE_ADDR_EQUAL(&own, &other), .address = other
     };
+}
+
+void remote_host_print(const struct remote_host *host, char out[INET6_ADDRSTRLEN])
+{
+    const struct in6_addr *a = &host->address;
+    if (IN6_IS_ADDR_UNSPECIFIED(a)) {
+        (void)snprintf(out, INET6_ADDRSTRLEN, "this machine");
+    } else if (IN6_IS_ADDR_V4MAPPED(a)) {
+        (void)inet_ntop(AF_INET, &a->s6_addr[MAPPED_AT], out, INET6_ADDRSTRLEN);
+    } else {
+        (void)inet_ntop(AF_INET6, a, out, INET6_ADDRSTRLEN);
+    }
 }

@@ -16,5 +16,7 @@ struct remote_host {
 /* A connection is from this machine if it comes from a loopback address, or from the address that
  * it goes to. If the socket does not say, it is from another one. */
 struct remote_host remote_host_of(int fd);
+/* Writes the address, or "this machine" if it has none. */
+void remote_host_print(const struct remote_host *host, char out[INET6_ADDRSTRLEN]);
 
 #endif

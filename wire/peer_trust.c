@@ -133,7 +133,7 @@ void peer_trust_screen(struct peer_trust *t, struct peer_standing *s, struct sli
                        struct slice message, struct transport_exchange *x)
 {
     take_note(s, message);
-    x->is_remote = s->host.is_other_machine;
+    x->host = s->host;
     x->has_shaken_hands = s->has_shaken_hands;
     if (t->has_secret) {
         x->is_stranger = !has_proved(t, s) && !has_token(t, ids);

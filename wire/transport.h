@@ -14,6 +14,7 @@
 
 #include "base/buf.h"
 #include "base/err.h"
+#include "base/remote_host.h"
 #include "base/slice.h"
 #include "base/thread.h"
 #include "base/zone.h"
@@ -102,8 +103,8 @@ struct transport_exchange {
     /* The asker has not proved the cluster's secret, or shown a certificate where there is none. */
     bool is_stranger;
     bool is_client;        /* It is a stranger who may not send the cluster's own messages. */
-    bool is_remote;        /* It is on another machine. */
     bool has_shaken_hands; /* It says that it is a process of a cluster. */
+    struct remote_host host;
     const char *zone; /* the zone that the asker has shown; NULL or empty: none */
 };
 

@@ -195,7 +195,7 @@ enum shoal_err model_router_register(struct model_router *router, struct json_va
     char who[MODEL_ROUTER_NAME_MAX + sizeof("worker ")] = "worker ";
     const uint32_t release = json_u32_or(arg, "release", 0);
     (void)slice_put(who, sizeof(who), strlen(who), json_string_or(arg, "name", ""));
-    TRY(directory_check_release(release, who, why));
+    TRY(directory_check_release(router->directory, release, who, why));
     TRY(take_registration(router->registry, arg, false, why));
     if (router->directory != NULL) {
         directory_note_release(router->directory, release, who);

@@ -21,6 +21,7 @@
 #define RETRY_NS (60 * NS_PER_S)
 /* A provider's last failure is listed so long, unless a call succeeds. */
 #define PROVIDER_FAILURE_NS (600 * NS_PER_S)
+#define REFUSAL_NS (30 * NS_PER_S) /* A process that is refused asks again sooner. */
 
 /* An empty cause clears the collection's problem. */
 static void set(struct call *call, enum problem_kind kind, const char *collection,
@@ -242,6 +243,7 @@ static enum shoal_err check_all(struct call *call, const struct catalog_map *m, 
     set(call, PROBLEM_UNDER_REPLICATED, "", shortfalls > 0 ? cause : "");
     check_issuer(call);
     expire(call, PROBLEM_PROVIDER_CALL, PROVIDER_FAILURE_NS);
+    expire(call, PROBLEM_TOO_OLD, REFUSAL_NS);
     expire(call, PROBLEM_REQUESTS, OPERATION_FAILURE_NS);
     TRY(MODULE_HOOK(check_health, call, m, retry_ns));
     return check_backups(call);

@@ -57,8 +57,7 @@ static enum shoal_err answer_watch(void *directory, struct rpc_call *call, struc
     const struct watch_request *request = call->request;
     const uint64_t half_ms = call->frame->timeout_ms / 2;
     directory__note_asked(d);
-    TRY(directory_check_release(request->release, "a gateway or node", why));
-    directory_note_release(d, request->release, "a gateway or node");
+    TRY(directory__admit_caller(d, call, request->release, why));
     SCOPED_LOCK(&d->mutex);
     if (d->catalog == NULL && d->map->epoch == 0) { /* Whoever asks turns to another process. */
         return err_set(why, SHOAL_EUNAVAILABLE, "this process does not know the catalog yet");
@@ -138,6 +137,7 @@ static enum shoal_err answer_propose(void *d, struct rpc_call *call, struct errb
 {
     const struct slice *command = call->request;
     directory__note_asked(d);
+    TRY(directory__admit_command(d, *command, why));
     return directory__change(d, *command, call->deadline_ns, call->reply, why);
 }
 
@@ -150,6 +150,7 @@ static enum shoal_err answer_append(void *d, struct rpc_call *call, struct errbu
 {
     const struct slice *command = call->request;
     directory__note_asked(d);
+    TRY(directory__admit_command(d, *command, why));
     return directory__append(d, *command, call->deadline_ns, call->reply, why);
 }
 

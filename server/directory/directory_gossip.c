@@ -77,8 +77,7 @@ static enum shoal_err answer_gossip(void *d, struct rpc_call *call, struct errbu
     struct partner from = { .epoch = 0 };
     directory__note_asked(d);
     TRY(read_gossip(d, *(const struct slice *)call->request, &from));
-    TRY(directory_check_release(from.release, "a gateway or node", why));
-    directory_note_release(d, from.release, "a gateway or node");
+    TRY(directory__admit_caller(d, call, from.release, why));
     TRY(print_gossip(d, &text));
     return rpc_keep_text(call, &text);
 }

@@ -172,7 +172,12 @@ void directory__print_problems(const struct directory *d, struct buf *out);
 void directory__free_problems(struct directory *d);
 void directory__report_job(void *directory, const struct job *job, enum shoal_err rc);
 
-/* directory_version.c; the mutex is held: */
+/* directory_version.c. These two check the release of another process. */
+enum shoal_err directory__admit_caller(struct directory *d, const struct rpc_call *call,
+                                       uint32_t release, struct errbuf *why);
+enum shoal_err directory__admit_command(struct directory *d, struct slice command,
+                                        struct errbuf *why);
+/* The mutex is held: */
 void directory__print_releases(struct directory *d, uint64_t now_ns, struct json_writer *w);
 void directory__merge_releases(struct directory *d, struct json_value gossip);
 /* Notes who has answered with a release below the floor. NULL: nobody has. */

@@ -5,6 +5,7 @@
 #include "base/log.h"
 #include "server/catalog/catalog_command.h"
 #include "server/directory/directory_private.h"
+#include "server/directory/problems.h"
 
 #include <assert.h>
 #include <stdio.h>
@@ -36,9 +37,45 @@ static enum shoal_err refuse_older(const char *who, struct errbuf *why)
                    who, CLUSTER_VERSION_FLOOR, CLUSTER_VERSION_OWN);
 }
 
-enum shoal_err directory_check_release(uint32_t release, const char *who, struct errbuf *why)
+enum shoal_err directory_check_release(struct directory *d, uint32_t release, const char *who,
+                                       struct errbuf *why)
 {
-    return release >= CLUSTER_VERSION_FLOOR ? SHOAL_OK : refuse_older(who, why);
+    struct errbuf refusal = { 0 };
+    if (release >= CLUSTER_VERSION_FLOOR) {
+        return SHOAL_OK;
+    }
+    const enum shoal_err rc = refuse_older(who, &refusal);
+    if (d != NULL && problem_report(d, PROBLEM_TOO_OLD, "", who, "it runs a release before 0.%u.0",
+                                    CLUSTER_VERSION_FLOOR)) {
+        log_warn("a process is refused", LOG_ERR(rc, &refusal));
+    }
+    return refuse_older(who, why);
+}
+
+enum shoal_err directory__admit_caller(struct directory *d, const struct rpc_call *call,
+                                       uint32_t release, struct errbuf *why)
+{
+    char host[INET6_ADDRSTRLEN];
+    char who[sizeof("a gateway or node on ") + sizeof(host)];
+    remote_host_print(&call->exchange->host, host);
+    (void)snprintf(who, sizeof(who), "a gateway or node on %s", host);
+    TRY(directory_check_release(d, release, who, why));
+    directory_note_release(d, release, who);
+    return SHOAL_OK;
+}
+
+enum shoal_err directory__admit_command(struct directory *d, struct slice command,
+                                        struct errbuf *why)
+{
+    SCOPED(json_free) struct json_doc *doc = NULL;
+    char who[sizeof("node ") + CATALOG_NAME_MAX] = "node ";
+    /* Applying the command says what else is wrong with it. */
+    if (json_parse(command, &doc, NULL) != SHOAL_OK ||
+        !json_has_string(json_root(doc), "do", "join")) {
+        return SHOAL_OK;
+    }
+    (void)slice_put(who, sizeof(who), strlen(who), json_string_or(json_root(doc), "name", ""));
+    return directory_check_release(d, json_u32_or(json_root(doc), "release", 0), who, why);
 }
 
 void directory_note_release(struct directory *d, uint32_t release, const char *who)

@@ -21,9 +21,10 @@ uint32_t directory_version(struct directory *d);
 SHOAL_MUST_CHECK enum shoal_err directory_require(struct directory *d, uint32_t version,
                                                   const char *what, struct errbuf *why);
 
-/* Refuses a process below the floor with SHOAL_EVALIDATION. Errors call it `who`. */
-SHOAL_MUST_CHECK enum shoal_err directory_check_release(uint32_t release, const char *who,
-                                                        struct errbuf *why);
+/* Refuses a process below the floor with SHOAL_EVALIDATION, and reports that as a problem unless
+ * `d` is NULL. Both call it `who`. Never blocks. */
+SHOAL_MUST_CHECK enum shoal_err directory_check_release(struct directory *d, uint32_t release,
+                                                        const char *who, struct errbuf *why);
 /* Notes a message from a process of this release. Never blocks. */
 void directory_note_release(struct directory *d, uint32_t release, const char *who);
 /* Has the catalog record the floor at least, and this release too if the caller's copy leads it and

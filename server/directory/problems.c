@@ -31,6 +31,8 @@ const struct problem_class problem_classes[PROBLEM_KINDS_LEN] = {
                             .is_shared = true },
     [PROBLEM_CLOCK] = { "clock_skew", "Set the clock. If it is right, wait ten minutes.",
                         .is_shared = true },
+    [PROBLEM_TOO_OLD] = { "process_too_old", "Stop that process, and start it with this release.",
+                          .is_error = false },
     [PROBLEM_NODE_DOWN] = { "node_down",
                             "Start the node or repair the network. If it is gone for good, run "
                             "`shoal cluster remove`.",
@@ -173,7 +175,7 @@ static bool is_due(const struct directory *d, const struct problem *p)
     return now_s(d) - p->since_s >= problem_classes[p->kind].delay_s;
 }
 
-void problem_report(struct directory *d, enum problem_kind kind, const char *collection,
+bool problem_report(struct directory *d, enum problem_kind kind, const char *collection,
                     const char *subject, const char *fmt, ...)
 {
     char cause[CAUSE_MAX];
@@ -191,6 +193,7 @@ void problem_report(struct directory *d, enum problem_kind kind, const char *col
     }
     mutex_lock(&d->mutex);
     p.reported_ns = clock_mono_ns(d->config.clock);
+    bool is_added = false;
     if (block != NULL && find(own(d), &p, &at)) {
         p.since_s = d->problems[at].since_s;
         mem_free((char *)d->problems[at].collection);
@@ -198,8 +201,11 @@ void problem_report(struct directory *d, enum problem_kind kind, const char *col
     } else if (block == NULL || !insert(d, at, &p)) {
         d->problem_dropped_s = p.since_s;
         mem_free(block);
+    } else {
+        is_added = true;
     }
     mutex_unlock(&d->mutex);
+    return is_added;
 }
 
 void problem_clear(struct directory *d, enum problem_kind kind, const char *collection,

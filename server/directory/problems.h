@@ -21,6 +21,7 @@ enum problem_kind {
     PROBLEM_DISK_FAILING,
     PROBLEM_DISK_SLOW,
     PROBLEM_CLOCK,
+    PROBLEM_TOO_OLD,
     PROBLEM_NODE_DOWN,
     PROBLEM_CATALOG,
     PROBLEM_UNDER_REPLICATED,
@@ -69,8 +70,8 @@ struct problem {
 };
 
 /* Adds the problem, or renews its cause. The cause leaves its trust zone, so it quotes no data. A
- * problem that finds no memory is listed as PROBLEM_OTHER. */
-void problem_report(struct directory *d, enum problem_kind kind, const char *collection,
+ * problem that finds no memory is listed as PROBLEM_OTHER. Returns whether it was added. */
+bool problem_report(struct directory *d, enum problem_kind kind, const char *collection,
                     const char *subject, const char *fmt, ...) SHOAL_PRINTF(5, 6);
 void problem_clear(struct directory *d, enum problem_kind kind, const char *collection,
                    const char *subject);

@@ -29,6 +29,18 @@ def join_as(server: Shoald, release: int) -> Any:
                                             "url": "tcp://127.0.0.1:1", "release": release})
 
 
+def too_old(server: Shoald) -> list[str]:
+    problems = server.ok("GET", "/v1/status")["problems"]
+    return [problem["subject"] for problem in problems if problem["kind"] == "process_too_old"]
+
+
+def test_a_node_below_the_floor_is_refused_by_name(tmp_path: Path) -> None:
+    with Shoald(tmp_path / "data") as server:
+        status, reply = join_as(server, 5)
+        assert status != 0 and b"node old runs a release before 0.6.0" in reply
+        assert too_old(server) == ["node old"]
+
+
 def test_a_single_process_records_its_version_once(tmp_path: Path) -> None:
     server = Shoald(tmp_path / "data")
     for _ in range(2):
@@ -45,7 +57,9 @@ def test_a_gateway_below_the_floor_is_refused_and_one_at_it_counts(tmp_path: Pat
         own = version(server)
         for told in {"epoch": 0}, {"epoch": 0, "release": 5}:
             status, reply = send(server, op, told)
-            assert status != 0 and b"runs a release before 0.6.0" in reply
+            assert status != 0 and b"on 127.0.0.1 runs a release before 0.6.0" in reply
+        assert server.times_logged("a process is refused") == 1
+        assert too_old(server) == ["a gateway or node on 127.0.0.1"]
         assert version(server) == own
         assert send(server, op, {"epoch": 0, "release": 6})[0] == 0
         assert version(server) == "0.6.0"

@@ -208,7 +208,8 @@ static void front_points(void *arg, struct transport_exchange *x, const struct f
                          uint64_t deadline_ns)
 {
     const struct rest *r = arg;
-    const bool needs_key = x->is_remote && x->is_stranger && keyless_is_local_only(r->service);
+    const bool needs_key = x->host.is_other_machine && x->is_stranger &&
+                           keyless_is_local_only(r->service);
     if (!needs_key || !refuses_keyless(r->service, x, f, deadline_ns)) {
         front_points_answer(r->service, x, f, deadline_ns);
     }

@@ -135,7 +135,7 @@ static enum shoal_err run_route(struct front_message *m, const struct wire_call 
     struct front_request request = { .body = call->json,
                                      .credential = call->credential,
                                      .is_stranger = m->exchange->is_stranger,
-                                     .is_remote = m->exchange->is_remote,
+                                     .is_remote = m->exchange->host.is_other_machine,
                                      .session = &session };
     TRY(split_route(call->op, &request.method, &request.path, &m->why));
     TRY(check_gateway(m));

@@ -515,7 +515,7 @@ static void test_nothing_is_changed_beside_a_node_below_the_floor(void **state)
         assert_int_equal(recorded(), 0);
         assert_int_equal(directory_version(d), CLUSTER_VERSION_FLOOR);
     }
-    assert_int_equal(directory_check_release(5, "worker w", NULL), SHOAL_EVALIDATION);
+    assert_int_equal(directory_check_release(d, 5, "worker w", NULL), SHOAL_EVALIDATION);
     directory_close(d);
 }
 
