@@ -12,7 +12,7 @@ import pytest
 from machines import cli
 from mcp_messages import call_tool
 from provider import Provider
-from shoald import Shoald, processes, rounds, until
+from shoald import Shoald, rounds, until
 from test_files import pdf
 
 SEED = int(os.environ.get("SHOAL_TEST_SEED") or random.randrange(1 << 32))

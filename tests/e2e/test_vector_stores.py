@@ -3,7 +3,6 @@
 A scripted provider stands for the models. clients/test_model_clients.py has the real ones."""
 
 import base64
-import contextlib
 import hmac
 import json
 import time
@@ -15,8 +14,6 @@ from followed import fill
 from provider import Provider, chunk, stream, whole
 from shoald import Shoald, until
 from test_capable import says
-
-import wire
 
 KEY = "the-operator"
 CHAT = "chat/completions"
