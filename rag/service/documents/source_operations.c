@@ -41,6 +41,7 @@ static enum shoal_err look_up(struct call *call, struct named_source *s)
 {
     const struct slice name = call->names[1];
     s->map = call_map(call);
+    s->record = NULL;
     TRY_ALLOC(s->map);
     s->collection = catalog_map_resolve(s->map, call->names[0]);
     if (s->collection == NULL) {
