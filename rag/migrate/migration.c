@@ -4,6 +4,7 @@
 #include "base/json/json_members.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/order.h"
 #include "rag/migrate/layout_step.h"
 #include "server/directory/directory_version.h"
 #include "server/directory/record_change.h"
@@ -194,17 +195,10 @@ static enum shoal_err migrate(struct migration *m, const struct catalog_map *map
 
 /* --- the job ---------------------------------------------------------------------------------- */
 
-static int compare_ids(const void *a, const void *b)
-{
-    const uint64_t x = *(const uint64_t *)a;
-    const uint64_t y = *(const uint64_t *)b;
-    return (x > y) - (x < y);
-}
-
 static bool is_settled(const struct migration *m, uint64_t shard)
 {
     return m->settled_len > 0 &&
-           bsearch(&shard, m->settled, m->settled_len, sizeof(shard), compare_ids) != NULL;
+           bsearch(&shard, m->settled, m->settled_len, sizeof(shard), order_u64) != NULL;
 }
 
 /* One collection that fails does not hold up the others. The first failure is returned. */
@@ -242,7 +236,7 @@ static enum shoal_err run_round(void *arg, struct errbuf *why)
         job_wake_in(&m->job, pause_ms < RETRY_MS_MAX ? pause_ms : RETRY_MS_MAX);
     }
     sweep_records(m, map);
-    qsort(settled, settled_len, sizeof(*settled), compare_ids);
+    qsort(settled, settled_len, sizeof(*settled), order_u64);
     mem_free(m->settled);
     m->settled = settled;
     m->settled_len = settled_len;
