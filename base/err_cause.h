@@ -40,6 +40,8 @@
     X(ERR_CAUSE_SHARD_MISSING, "shard_missing")                           \
     /* What is not found is the collection. */                            \
     X(ERR_CAUSE_COLLECTION_MISSING, "collection_missing")                 \
+    /* A document has another version than the request's `if_version`. */ \
+    X(ERR_CAUSE_VERSION, "version_mismatch")                              \
     /* A vector has another dimension than its space. */                  \
     X(ERR_CAUSE_VECTOR_DIM, "vector_dimension")
 

@@ -53,7 +53,8 @@ struct query_context {
     uint64_t trace_id;
     uint64_t flow; /* whom it takes turns with where it waits (base/flows.h); 0: nobody special */
     struct arena *arena;
-    bool latest; /* reads see all that was acknowledged before them, by whichever replica */
+    bool latest;      /* reads see all that was acknowledged before them, by whichever replica */
+    bool sees_hidden; /* They also see expired and staged points (base/point/hidden_members.h). */
     /* The caller accepts a partial result, and the shards that it lacks are noted here. NULL: a
      * search needs every shard. */
     struct missing_shards *partial;

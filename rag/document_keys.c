@@ -92,6 +92,27 @@ bool documents_move_to_slot(struct point_id *id, uint64_t slot)
     return false;
 }
 
+struct point_id documents_part_id(struct slice owner, const struct point_id *head,
+                                  struct slice revision)
+{
+    uint8_t key[sizeof(head->value.uuid) + 2 * sizeof(uint64_t)];
+    uint8_t *rest = key + sizeof(head->value.uuid);
+    memcpy(key, head->value.uuid, sizeof(head->value.uuid));
+    bytes_put_be64(rest, documents_mix(0, revision));
+    for (uint64_t attempt = 0;; attempt++) {
+        bytes_put_be64(rest + sizeof(uint64_t), ~attempt); /* No text has such bytes. */
+        struct point_id id = documents_key_id(owner, slice_make(key, sizeof(key)));
+        if (documents_move_to_slot(&id, documents_slot(head))) {
+            return id;
+        }
+    }
+}
+
+struct point_id documents_draft_id(struct slice owner, const struct point_id *head)
+{
+    return documents_part_id(owner, head, SLICE_LIT("draft"));
+}
+
 /* --- digests ---------------------------------------------------------------------------------- */
 
 uint64_t documents_mix(uint64_t digest, struct slice text)

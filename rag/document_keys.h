@@ -33,6 +33,13 @@ uint64_t documents_slot(const struct point_id *id);
  * them brings into the slot. */
 bool documents_move_to_slot(struct point_id *id, uint64_t slot);
 
+/* Returns the id of the first point of the part with this revision, in the slot of the document's
+ * head. Parts that have no revision lie under documents_key_id, in any slot. */
+struct point_id documents_part_id(struct slice owner, const struct point_id *head,
+                                  struct slice revision);
+/* Returns the id of the document's draft, in the slot of its head. */
+struct point_id documents_draft_id(struct slice owner, const struct point_id *head);
+
 /* Mixes a text into a digest. */
 uint64_t documents_mix(uint64_t digest, struct slice text);
 /* Returns what the digests of a document's chunks begin with. `model` is empty if the collection

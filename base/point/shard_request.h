@@ -355,6 +355,7 @@ struct shard_request {
     uint64_t trace_id;
     uint64_t flow; /* whom it takes turns with at another node (base/flows.h); set by the fan-out */
     struct shard_fresh fresh;               /* of reads of points */
+    bool sees_hidden;                       /* likewise (hidden_members.h) */
     struct slice filter_json, formula_json; /* in messages only; empty: none */
     struct shard_fetch what;                /* SEARCH, FETCH */
     union {

@@ -24,8 +24,12 @@ SHOAL_MUST_CHECK enum shoal_err documents_create(struct gateway *g, struct slice
 
 /* --- writing ---------------------------------------------------------------------------------- */
 
+enum document_change { DOCUMENT_ADDED, DOCUMENT_REPLACED, DOCUMENT_UNCHANGED, DOCUMENT_STAGED };
+
 struct document_outcome {
     struct slice id; /* empty: a skipped document had none */
+    enum document_change change;
+    uint64_t version; /* 0: it is skipped, or only a part is staged */
     uint64_t chunks;
     uint64_t truncated;       /* chunks whose end the embedder has not read */
     uint64_t tail_rows;       /* as in struct document_in */

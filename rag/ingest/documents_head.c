@@ -1,14 +1,20 @@
 #include "rag/ingest/documents_head.h"
 
 #include "base/hash_map.h"
+#include "base/point/hidden_members.h"
 #include "query/own.h"
 #include "query/own_id.h"
 #include "query/readers.h"
 #include "rag/migrate/unit_move.h"
 #include "server/auth/caller.h"
 #include "server/documents/payload.h"
+#include "shard/field/datetime.h"
 
+#include <inttypes.h>
+#include <stdio.h>
 #include <stdlib.h>
+
+#define US_PER_S 1000000
 
 /* --- ids ------------------------------------------------------------------------------------ */
 
@@ -104,12 +110,37 @@ static enum shoal_err take_next(struct json_reader *r, struct json_value list, v
     return SHOAL_OK;
 }
 
+static enum shoal_err take_time(struct json_reader *r, struct json_value v, void *us_out)
+{
+    struct slice text;
+    (void)r;
+    (void)(json_string(v, &text) && datetime_parse(text, us_out));
+    return SHOAL_OK;
+}
+
+static enum shoal_err take_expiry(struct json_reader *r, struct json_value v, void *seconds_out)
+{
+    int64_t us = INT64_MAX;
+    TRY(take_time(r, v, &us));
+    *(uint64_t *)seconds_out = us == INT64_MAX ? 0 : us < US_PER_S ? 1 : (uint64_t)us / US_PER_S;
+    return SHOAL_OK;
+}
+
 #define FIELD(key, member) JSON_FIELD(key, struct documents_head, member)
 #define RAW(key, member) JSON_FIELD_AS(key, struct documents_head, member, json_raw_type)
 static const struct json_key head_keys[] = {
     { FIELD(PAYLOAD_DOCUMENT, document) },
     { FIELD(TENANT_MEMBER, tenant) },
     { FIELD("title", title) },
+    { FIELD(PAYLOAD_SOURCE, source) },
+    { FIELD(DOCUMENT_SET_MEMBER, set) },
+    { FIELD(DOCUMENT_VERSION_MEMBER, record_version), .max = UINT64_MAX },
+    { FIELD(DOCUMENT_CREATED_MEMBER, created_us), .take = take_time },
+    { FIELD(DOCUMENT_UPDATED_MEMBER, updated_us), .take = take_time },
+    { FIELD("stored", stored_us), .take = take_time },
+    { FIELD(EXPIRES_MEMBER, expires_at), .take = take_expiry },
+    { JSON_FIELD_LIST(DOCUMENT_REVISIONS_MEMBER, struct documents_head, revisions, revisions_len,
+                      json_slice_type) },
     { FIELD("hash", hash) },
     { FIELD("part_hash", part_hash) },
     { FIELD("embedder", embedder) },
@@ -143,9 +174,50 @@ enum shoal_err documents_head_read(struct slice payload, struct arena *arena,
     TRY(former_points_read(json_root(doc), arena, &named));
     out->points = named.list;
     out->points_len = named.len;
+    out->record_version = out->record_version > 0 ? out->record_version : 1;
+    out->created_us = out->created_us > 0 ? out->created_us : out->stored_us;
+    out->updated_us = out->updated_us > 0 ? out->updated_us : out->stored_us;
     out->has_file = json_get(json_root(doc), "file", &file);
     out->awaits_file = out->awaits_file && !out->has_file;
     return SHOAL_OK;
+}
+
+uint64_t documents_next_version(const struct documents_head *head, uint64_t now_ns)
+{
+    const uint64_t now_us = now_ns / 1000;
+    return now_us > head->record_version ? now_us : head->record_version + 1;
+}
+
+void documents_put_time(struct json_writer *w, const char *key, uint64_t us)
+{
+    char seconds[JSON_TIME_MAX];
+    char text[JSON_TIME_MAX + sizeof(".000000")];
+    json_print_time(us / US_PER_S, seconds);
+    (void)snprintf(text, sizeof(text), "%.*s.%06uZ", (int)strlen(seconds) - 1, seconds,
+                   (unsigned)(us % US_PER_S));
+    json_member_str(w, key, text);
+}
+
+void documents_put_version(struct json_writer *w, uint64_t version)
+{
+    json_member_u64(w, DOCUMENT_VERSION_MEMBER, version);
+    documents_put_time(w, DOCUMENT_UPDATED_MEMBER, version);
+}
+
+enum shoal_err documents_check_version(const struct document_in *d,
+                                       const struct documents_head *head, struct errbuf *why)
+{
+    const uint64_t version = head->is_there ? head->record_version : 0;
+    if (!d->has_if_version || d->if_version == version) {
+        return SHOAL_OK;
+    }
+    const enum shoal_err rc =
+        version == 0 ? err_set(why, SHOAL_ECONFLICT, "if_version: no document `%.*s` is stored",
+                               (int)d->id.len, d->id.data)
+                     : err_set(why, SHOAL_ECONFLICT,
+                               "if_version: `%.*s` has the version %" PRIu64 ", not %" PRIu64,
+                               (int)d->id.len, d->id.data, version, d->if_version);
+    return err_because(why, ERR_CAUSE_VERSION, rc);
 }
 
 static enum shoal_err read_found(const struct found_head *found, struct arena *arena,
@@ -199,6 +271,25 @@ enum shoal_err documents_head_fetch_of(const struct collection *c, struct slice 
                                             : fetch(c, owner, ctx, keys, len, out, why);
 }
 
+enum shoal_err documents_head_fetch_ids(const struct collection *c, const struct query_context *ctx,
+                                        const struct point_id *ids, size_t len,
+                                        struct documents_head *out, struct errbuf *why)
+{
+    const struct shard_fetch what = { .with_payload = true };
+    struct query_records found;
+    TRY(query_fetch(c, ctx, ids, len, &what, &found, why));
+    const struct shard_record *r = found.records;
+    for (size_t i = 0; i < len; i++) {
+        struct found_head head = { .id = ids[i] };
+        if (r < found.records + found.len && point_id_compare(&r->id, &ids[i]) == 0) {
+            head.version = r->version;
+            head.payload = r++->payload;
+        }
+        TRY(read_found(&head, ctx->arena, &out[i]));
+    }
+    return SHOAL_OK;
+}
+
 /* A caller who sees all points finds the parts of a tenant's document under the tenant's ids. */
 enum shoal_err documents_head_fetch_part(const struct collection *c,
                                          const struct query_context *ctx,
@@ -209,6 +300,15 @@ enum shoal_err documents_head_fetch_part(const struct collection *c,
     const bool is_foreign = owner_of(c).len == 0 && point_id_compare(&first->id, &unowned) != 0;
     const struct slice tenant = is_foreign ? first->tenant : SLICE_LIT("");
     const struct slice key = documents_key(first->document, part, ctx->arena);
-    return key.data == NULL ? SHOAL_ENOMEM
-                            : documents_head_fetch_of(c, tenant, ctx, &key, 1, out, why);
+    TRY_ALLOC(key.data);
+    if (part == 0 || part >= first->revisions_len) {
+        return documents_head_fetch_of(c, tenant, ctx, &key, 1, out, why);
+    }
+    const struct slice owner = tenant.len > 0 ? caller_tenant_members(tenant, ctx->arena)
+                                              : owner_of(c);
+    if (tenant.len > 0 && owner.len == 0) {
+        return SHOAL_ENOMEM;
+    }
+    const struct point_id id = documents_part_id(owner, &first->id, first->revisions[part]);
+    return documents_head_fetch_ids(c, ctx, &id, 1, out, why);
 }

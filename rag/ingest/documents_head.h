@@ -49,6 +49,13 @@
 #include <stddef.h>
 #include <stdint.h>
 
+/* Members of a head. The times are texts of RFC 3339, with microseconds. */
+#define DOCUMENT_VERSION_MEMBER "version"
+#define DOCUMENT_CREATED_MEMBER "created"
+#define DOCUMENT_UPDATED_MEMBER "updated"
+#define DOCUMENT_SET_MEMBER "set"
+#define DOCUMENT_REVISIONS_MEMBER "revisions"
+
 struct point_id documents_head_id(const struct collection *c, struct slice key);
 /* Of another chunk than the first; `id` as struct text_chunk has it. */
 struct point_id documents_chunk_id(const uint64_t id[2]);
@@ -62,7 +69,13 @@ struct documents_head {
     struct slice hash; /* empty: not whole */
     struct slice part_hash;
     struct slice embedder; /* empty: not known */
-    struct slice title;
+    struct slice title, source, set;
+    uint64_t record_version;        /* what clients call the version; 1 if the head tells none */
+    int64_t created_us, updated_us; /* since 1970; 0: not known */
+    int64_t stored_us;              /* when its text was stored; likewise */
+    uint64_t expires_at;            /* seconds since 1970; 0: never */
+    struct slice *revisions;        /* of the parts; see documents_part_id */
+    size_t revisions_len;
     struct document_metadata metadata;
     struct slice readers; /* JSON list; empty: everybody */
     bool is_there;
@@ -87,6 +100,16 @@ SHOAL_MUST_CHECK enum shoal_err documents_place_ids(const struct collection *c,
 /* Sets the members that a head's payload has. SHOAL_ENOMEM. */
 SHOAL_MUST_CHECK enum shoal_err documents_head_read(struct slice payload, struct arena *arena,
                                                     struct documents_head *out);
+/* Returns the version that follows the head's, at this time since 1970. */
+uint64_t documents_next_version(const struct documents_head *head, uint64_t now_ns);
+/* Writes a member with a time in microseconds since 1970. */
+void documents_put_time(struct json_writer *w, const char *key, uint64_t us);
+/* Writes the members "version" and "updated". */
+void documents_put_version(struct json_writer *w, uint64_t version);
+/* Checks the `if_version` of `d`. SHOAL_ECONFLICT, with ERR_CAUSE_VERSION. */
+SHOAL_MUST_CHECK enum shoal_err documents_check_version(const struct document_in *d,
+                                                        const struct documents_head *head,
+                                                        struct errbuf *why);
 /* Those of the keys, in their order. Everything lies in the context's arena. */
 SHOAL_MUST_CHECK enum shoal_err documents_head_fetch(const struct collection *c,
                                                      const struct query_context *ctx,
@@ -103,6 +126,12 @@ SHOAL_MUST_CHECK enum shoal_err documents_head_fetch_to_write(
 SHOAL_MUST_CHECK enum shoal_err documents_head_fetch_of(
     const struct collection *c, struct slice tenant, const struct query_context *ctx,
     const struct slice *keys, size_t len, struct documents_head *out, struct errbuf *why);
+/* Fetches the heads that have these ids, which all differ. */
+SHOAL_MUST_CHECK enum shoal_err documents_head_fetch_ids(const struct collection *c,
+                                                         const struct query_context *ctx,
+                                                         const struct point_id *ids, size_t len,
+                                                         struct documents_head *out,
+                                                         struct errbuf *why);
 /* Fetches the head of one part of the document whose head is `first`, which `out` may be. */
 SHOAL_MUST_CHECK enum shoal_err documents_head_fetch_part(const struct collection *c,
                                                           const struct query_context *ctx,

@@ -14,6 +14,9 @@
 #define DOCUMENT_HASH_MAX 128
 #define DOCUMENT_SOURCE_MAX 16384 /* a path of 4,096 bytes, each escaped */
 #define DOCUMENT_PARTS_MAX 100000
+#define DOCUMENT_SET_MAX 1024 /* bytes of a set's name */
+/* In the place of a time of expiry, this removes it. */
+#define DOCUMENT_NEVER UINT64_MAX
 /* In the place of a list of readers, this JSON removes the list. */
 #define DOCUMENT_EVERYBODY "\"everybody\""
 
@@ -43,6 +46,12 @@ struct document_in {
     struct slice original; /* a JSON object that the head keeps for the client; empty: none */
     struct slice source;   /* the file's address; empty: none */
     struct slice ocr;      /* the setting of OCR for `data`; empty: the server's */
+    struct slice set;      /* the name of the mirror that it belongs to; empty: none */
+    uint64_t expires_at;   /* seconds since 1970, or DOCUMENT_NEVER; 0: not given */
+    uint64_t if_version;   /* that the stored document must have; 0: none may be stored */
+    bool has_if_version;
+    bool is_update;    /* It must be stored, and keeps what this does not name. */
+    bool may_be_empty; /* Without any text it loses its passages, and keeps its record. */
     struct chunk_config chunking; /* zeros: the collection's */
     bool drops_file_metadata;     /* What the file says of itself is not added to `metadata`. */
     /* These three count in the last part. With `data` the server sets them. */

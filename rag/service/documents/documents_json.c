@@ -8,6 +8,7 @@
 #include "rag/service/documents/documents.h"
 #include "server/service/reply.h"
 #include "server/service/request.h"
+#include "shard/field/datetime.h"
 #include "shard/filter/filter_audit.h"
 
 /* With the metadata and the ids of the chunks, an original fits into one payload. */
@@ -162,6 +163,27 @@ static enum shoal_err take_pages(struct json_reader *r, struct json_value v, voi
     return take_line(r, v, &d->pages);
 }
 
+static enum shoal_err take_if_version(struct json_reader *r, struct json_value v, void *out)
+{
+    struct document_in *d = out;
+    d->has_if_version = true;
+    return json_u64(v, &d->if_version) ? SHOAL_OK : json_wrong(r, v, "a version, or 0");
+}
+
+static enum shoal_err take_expiry(struct json_reader *r, struct json_value v, void *u64_out)
+{
+    uint64_t *out = u64_out;
+    struct slice text;
+    int64_t us = 0;
+    if (!json_string(v, &text) || (!slice_is(text, "never") && !datetime_parse(text, &us))) {
+        return json_wrong(r, v, "a time such as 2030-01-31T12:00:00Z, or `never`");
+    }
+    *out = slice_is(text, "never") ? DOCUMENT_NEVER
+           : us <= 0               ? 1
+                                   : ((uint64_t)us + 999999) / 1000000;
+    return SHOAL_OK;
+}
+
 static const struct json_key document_keys[] = {
     { JSON_FIELD_OPT("id", struct document_in, id),
       .description = "Required; up to 1,024 bytes. It replaces the document with this id." },
@@ -187,6 +209,18 @@ static const struct json_key document_keys[] = {
           "Without it, a text with `reader` or `line` keeps the fields that were given before." },
     { READERS_OF(struct document_in),
       .description = READERS_ARE " By default the stored ones stay." },
+    { JSON_BY("if_version", take_if_version), .type = &json_u64_type,
+      .description =
+          "It is stored only if the stored document has this version, or with 0, if "
+          "none is stored. Otherwise the error is 409, with the cause `version_mismatch`." },
+    { JSON_FIELD_AS("expires_at", struct document_in, expires_at, json_slice_type),
+      .take = take_expiry,
+      .description = "A time of RFC 3339, at which the document vanishes; or `never`." },
+    { JSON_FIELD_OPT("set", struct document_in, set),
+      .description = "The name of the mirrored set that it belongs to." },
+    { JSON_FIELD_OPT("allow_empty", struct document_in, may_be_empty),
+      .description = "With `true`, content without any text is not refused. The document then has "
+                     "no passages, and keeps its readers." },
     { JSON_FIELD_AS("original", struct document_in, original, kept_object), .take = take_original,
       .description =
           "An object of up to 6 MiB that is only stored. A document in parts has none." },
@@ -495,9 +529,17 @@ static bool is_stored(const void *outcome)
     return ((const struct document_outcome *)outcome)->error == NULL;
 }
 
+static const struct json_type change_type = { JSON_WORD_TYPE(
+    JSON_NAMES("added", "replaced", "unchanged", "staged")) };
+
 static const struct json_key outcome_keys[] = {
     { JSON_FIELD("id", struct document_outcome, id), .if_empty = JSON_LEFT_OUT,
       .description = "The document's id." },
+    { JSON_FIELD_AS("status", struct document_outcome, change, change_type),
+      .if_empty = JSON_LEFT_OUT, .is_there = is_stored,
+      .description = "What became of it. A part before the last is `staged`." },
+    { JSON_FIELD("version", struct document_outcome, version), .if_empty = JSON_LEFT_OUT,
+      .description = "Its version now. Each change gives it a higher one." },
     { JSON_FIELD("chunks", struct document_outcome, chunks), .if_empty = JSON_LEFT_OUT,
       .is_there = is_stored, .description = "How many chunks it has, if it was stored." },
     { JSON_FIELD("truncated", struct document_outcome, truncated), .if_empty = JSON_LEFT_OUT,
