@@ -6,6 +6,7 @@
 #include "server/auth/internal_collection.h"
 #include "server/background/tenant_sweep.h"
 #include "server/catalog/catalog_command.h"
+#include "server/catalog/erased_tenants.h"
 #include "server/directory/record_change.h"
 #include "server/directory/vitals.h"
 #include "server/gateway/gateway_config.h"
@@ -166,6 +167,43 @@ static enum shoal_err refuse_unfinished(struct call *call, const struct tenant_s
                    sweep->missed.text, more_than(&sweep->missed), sweep->trouble.text);
 }
 
+/* The latest erasures matter most, since tokens expire and backups are pruned. */
+static enum shoal_err forget_oldest_erasure(struct call *call)
+{
+    const struct catalog_map *m = call_map(call);
+    size_t len = 0;
+    TRY_ALLOC(m);
+    struct catalog_record *const *all = catalog_records_list(m, ERASED_TENANT_KIND, &len);
+    if (len == 0) {
+        return SHOAL_EFULL;
+    }
+    const struct catalog_record *oldest = all[0];
+    for (size_t i = 1; i < len; i++) {
+        oldest = all[i]->revision < oldest->revision ? all[i] : oldest;
+    }
+    err_clear(&call->why);
+    TRY(record_delete(call_directory(call), ERASED_TENANT_KIND, slice_from_str(oldest->name),
+                      oldest->revision, call->ctx.deadline_ns, &call->why));
+    return call_warn(call, "to make room, the catalog has forgotten the oldest of %zu erasures",
+                     len);
+}
+
+static enum shoal_err record_erasure(struct call *call, struct slice name)
+{
+    struct directory *d = call_directory(call);
+    SCOPED(buf_release) struct buf text = buf_make(RECORD_VALUE_MAX);
+    erased_tenant_print(&text, directory_time_ns(d, TIME_TO_STAMP) / NS_PER_MS);
+    TRY(text.failed);
+    const enum shoal_err rc = record_put(d, ERASED_TENANT_KIND, name, buf_slice(&text), RECORD_ANY,
+                                         call->ctx.deadline_ns, &call->why);
+    if (rc != SHOAL_EFULL) {
+        return rc;
+    }
+    TRY(forget_oldest_erasure(call));
+    return record_put(d, ERASED_TENANT_KIND, name, buf_slice(&text), RECORD_ANY,
+                      call->ctx.deadline_ns, &call->why);
+}
+
 static enum shoal_err erase_tenant(struct call *call, const void *request, void *reply)
 {
     struct tenant_erasure *out = reply;
@@ -182,6 +220,7 @@ static enum shoal_err erase_tenant(struct call *call, const void *request, void 
         TRY(drop(call, t, true));
         TRY(warn_of_unmarked_points(call, t));
     }
+    TRY(record_erasure(call, name));
     TRY(tenant_tombstone_read(call, name, &tombstone));
     TRY(tenant_sweep(call, name, SWEEP_DELETE, &tombstone, &out->sweep));
     const struct name_list *missed = &out->sweep.missed;
