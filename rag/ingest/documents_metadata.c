@@ -2,10 +2,14 @@
 
 #include "base/json/json_body.h"
 #include "base/order.h"
+#include "base/point/shared_member.h"
 #include "base/scope.h"
 #include "server/documents/payload.h"
 
 #include <stdlib.h>
+
+/* Of long metadata a chunk copies no longer field, so that one does not crowd out the others. */
+#define CHUNK_FIELD_MAX 256U
 
 enum field_choice { FIELDS_NAMED, FIELDS_OTHERS, FIELDS_NOT_NULL, FIELDS_AS_NAMES };
 
@@ -62,6 +66,39 @@ enum shoal_err documents_merge(struct slice under, struct slice over, struct are
     struct buf text = buf_make(arena->max);
     (void)buf_printf(&text, "%.*s,%.*s", (int)over.len - 1, over.data, (int)under.len - 1,
                      under.data + 1);
+    return buf_keep(&text, arena, out);
+}
+
+enum shoal_err documents_chunk_metadata(struct slice all, const struct point_id *head,
+                                        struct arena *arena, struct slice *out)
+{
+    *out = all;
+    if (all.len <= CHUNK_METADATA_MAX) {
+        return SHOAL_OK;
+    }
+    SCOPED(json_free) struct json_doc *doc = NULL;
+    SCOPED(buf_release) struct buf value = buf_make(CHUNK_FIELD_MAX);
+    SCOPED(buf_release) struct buf text = { 0 };
+    struct json_writer w;
+    struct json_value v;
+    struct slice key;
+    TRY(payload_parse(all, &doc));
+    json_begin_body(&w, &text, arena->max);
+    json_key(&w, SHARED_REST_IN);
+    point_id_put(&w, head);
+    for (struct json_iter it = json_iter(json_root(doc));
+         json_kind(json_root(doc)) == JSON_OBJECT && json_next(&it, &key, &v);) {
+        buf_reset(&value);
+        const enum shoal_err printed = json_print(v, &value);
+        TRY(printed == SHOAL_ETOOBIG ? SHOAL_OK : printed);
+        const size_t len = strlen(",\"\":") + key.len + value.len;
+        if (printed == SHOAL_OK && len <= CHUNK_FIELD_MAX && text.len + len < CHUNK_METADATA_MAX &&
+            !slice_is(key, SHARED_REST_IN)) {
+            json_key_slice(&w, key);
+            json_put_value(&w, v);
+        }
+    }
+    json_end_object(&w);
     return buf_keep(&text, arena, out);
 }
 
