@@ -86,6 +86,7 @@ static void prepare(struct fanout *f, size_t shard, struct channel_round *round)
 {
     struct shard_request q = *f->requests[shard];
     q.flow = f->ctx->flow;
+    q.sees_hidden = f->ctx->sees_hidden;
     if (shard_request_reads(q.kind)) {
         q.fresh.latest = needs_latest(f, shard);
         q.fresh.since = f->ctx->session == NULL ? 0

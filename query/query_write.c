@@ -184,15 +184,30 @@ static enum shoal_err split_group(const struct collection *c, const struct query
     return SHOAL_OK;
 }
 
+static bool has_guard(const struct collection *c, const struct write_terms *terms, size_t shard)
+{
+    for (size_t g = 0; g < c->groups_len; g++) {
+        for (size_t i = 0; i < terms->guards_len; i++) {
+            if (collection_shard_of(c, &c->groups[g], &terms->guards[i].id) == shard) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
 /* Encodes the parts; a shard without one keeps an empty buf. Points go to every group: who chose
- * several keys wants them in each. */
+ * several keys wants them in each. A guarded filter goes only where a guard can stop it. */
 static enum shoal_err split_op(const struct collection *c, const struct query_context *ctx,
-                               const struct op *op, struct shard_part *parts, struct errbuf *why)
+                               const struct op *op, const struct write_terms *terms,
+                               struct shard_part *parts, struct errbuf *why)
 {
     enum shoal_err rc = SHOAL_OK;
     if (op->points_len == 0) {
         for (size_t s = 0; s < c->shards_len && rc == SHOAL_OK; s++) {
-            rc = op_encode(&parts[s].op, op);
+            if (terms->guards_len == 0 || has_guard(c, terms, s)) {
+                rc = op_encode(&parts[s].op, op);
+            }
         }
         return rc;
     }
@@ -346,7 +361,7 @@ static enum shoal_err write_once(const struct collection *c, const struct query_
     if (rc != SHOAL_OK) {
         goto done;
     }
-    rc = split_op(c, ctx, &logged, parts, why);
+    rc = split_op(c, ctx, &logged, terms, parts, why);
     if (rc != SHOAL_OK) {
         goto done;
     }

@@ -445,7 +445,9 @@ enum shoal_err filter_row_numbers_lazy(struct shard *s, const struct shard_view 
     struct filter_found found;
     *out = rows_all();
     if (filter_is_empty(f)) {
-        return SHOAL_OK;
+        return generation_drop_hidden(v->g, arena, out) == SHOAL_OK
+                   ? SHOAL_OK
+                   : err_set(why, SHOAL_ENOMEM, "out of memory for the rows of a filter");
     }
     enum shoal_err rc = filter_look_up(f, v->state, v->txn, v->ranges, v->g, arena, &found, why);
     if (rc != SHOAL_OK) {

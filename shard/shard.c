@@ -327,6 +327,7 @@ static enum shoal_err open_either(const struct shard_config *config, bool offlin
     s->opened_ns = clock_mono_ns(config->clock);
     mutex_init(&s->writer);
     mutex_init(&s->lock);
+    hiding_init(&s->hiding);
     range_cache_init(&s->ranges);
     word_upkeep_init(s);
     current_init(&s->current);
@@ -385,6 +386,7 @@ void shard_close(struct shard *s)
     health_release(&s->health);
     range_cache_release(&s->ranges);
     row_set_cache_release(&s->row_sets);
+    hiding_release(&s->hiding);
     word_upkeep_release(s);
     mutex_release(&s->lock);
     mutex_release(&s->writer);

@@ -1,4 +1,5 @@
 /* Requests of all kinds: room for the answer, and the call that makes it. */
+#include "shard/hiding.h"
 #include "shard/shard.h"
 #include "shard/shard_erase.h"
 #include "shard/shard_fill.h"
@@ -10,6 +11,10 @@
 /* An index may be replaced again just when it is filled. */
 #define FILL_WAITS_MAX 16U
 
+/* A search is repeated when hits have gone before their payloads were read: what has hidden them
+ * may have shown others in their place. */
+#define SEARCH_TRIES_MAX 4U
+
 struct answering {
     struct shard *shard;
     struct shard_request *q;
@@ -17,7 +22,7 @@ struct answering {
     struct shard_answer *out;
 };
 
-static enum shoal_err answer_search(struct answering a)
+static enum shoal_err try_search(struct answering a, bool *has_lost_hits)
 {
     const struct shard_query *q = &a.q->search;
     struct shard_fetch what = a.q->what;
@@ -46,7 +51,19 @@ static enum shoal_err answer_search(struct answering a)
     }
     a.out->records = records;
     a.out->plan.has_payloads = what.with_payload;
+    *has_lost_hits = a.out->len < len;
     return rc;
+}
+
+static enum shoal_err answer_search(struct answering a)
+{
+    bool has_lost_hits = true;
+    for (unsigned i = 0; has_lost_hits && i < SEARCH_TRIES_MAX; i++) {
+        has_lost_hits = false;
+        a.out->records = NULL;
+        TRY(try_search(a, &has_lost_hits));
+    }
+    return SHOAL_OK;
 }
 
 static enum shoal_err answer_fetch(struct answering a)
@@ -113,6 +130,9 @@ static enum shoal_err answer_info(struct answering a)
     shard_info(a.shard, &a.out->info);
     enum shoal_err rc = shard_fields(a.shard, a.arena, &fields, &a.out->fields_len, &a.out->why);
     a.out->fields = fields;
+    if (rc == SHOAL_OK && shard__has_all_rows(a.shard)) {
+        rc = shard_count(a.shard, NULL, &a.out->info.points, &a.out->why);
+    }
     return rc;
 }
 
@@ -194,7 +214,9 @@ enum shoal_err shard_answer(struct shard *s, struct shard_request *q, struct are
         return out->rc;
     }
     const struct answering a = { .shard = s, .q = q, .arena = arena, .out = out };
+    hiding_set(!q->sees_hidden && (shard_request_reads(q->kind) || q->kind == SHARD_INFO));
     out->rc = shard_request_reads(q->kind) ? read_points(a) : execute(a);
+    hiding_set(false);
     if (q->kind == SHARD_WRITE) {
         out->seen = shard_applied(s);
     }

@@ -109,9 +109,6 @@ static enum shoal_err unindex(struct applying *a, const struct point_id *id, uin
                               struct errbuf *why)
 {
     struct slice old;
-    if (a->fields.fields.len == 0) {
-        return SHOAL_OK;
-    }
     enum shoal_err rc = state_payload_get(a->s->state, a->txn, id, &old, why);
     return rc == SHOAL_OK ? field_index_remove(&a->fields, row, old, why) : rc;
 }
@@ -121,9 +118,6 @@ static enum shoal_err reindex(struct applying *a, const struct point_id *id, uin
                               struct errbuf *why)
 {
     struct slice now;
-    if (a->fields.fields.len == 0) {
-        return SHOAL_OK;
-    }
     enum shoal_err rc = state_payload_get(a->s->state, a->txn, id, &now, why);
     return rc == SHOAL_OK ? field_index_add(&a->fields, row, now, why) : rc;
 }

@@ -47,6 +47,7 @@
 
 #include "base/thread.h"
 #include "shard/filter/range_cache.h"
+#include "shard/hiding.h"
 #include "shard/log/rlog.h"
 #include "shard/recall_sampler.h"
 #include "shard/row_set_cache.h"
@@ -125,6 +126,7 @@ struct shard {
 
     /* Each guards itself. */
     struct health health;
+    struct hiding hiding;
     struct row_set_cache row_sets;
     struct range_cache ranges; /* of filters */
     struct word_upkeep words;
@@ -140,11 +142,11 @@ struct shard {
     struct admission admission;
     _Atomic enum shard_admitter admitter;
     struct write_gate gate;
-    atomic_bool has_caught_up; /* with the other replicas, once since the opening */
-    _Atomic uint64_t lease_ns; /* Until then it need not catch up again (shard_fresh.h). */
+    atomic_bool has_caught_up;   /* with the other replicas, once since the opening */
+    _Atomic uint64_t lease_ns;   /* Until then it need not catch up again (shard_fresh.h). */
     atomic_bool may_be_replaced; /* as shard_renew_lease was told last */
-    atomic_bool is_following;  /* shard_follow has asked the leader, which has not answered yet */
-    _Atomic uint64_t reads;    /* since the opening, which was at the next */
+    atomic_bool is_following;    /* shard_follow has asked the leader, which has not answered yet */
+    _Atomic uint64_t reads;      /* since the opening, which was at the next */
     uint64_t opened_ns;
     _Atomic uint64_t removed_index; /* of the last entry since the opening that removed data */
     atomic_bool interrupts_erasure;

@@ -4,6 +4,7 @@
 #include "base/point/backlog_member.h"
 #include "shard/filter_rows.h"
 #include "shard/filter_walk.h"
+#include "shard/hiding.h"
 #include "shard/segment/missing_vectors.h"
 #include "shard/shard_attachments.h"
 #include "shard/shard_copy.h"
@@ -165,7 +166,7 @@ static enum shoal_err fetch_batch(const struct shard_reading *r, struct fetch_li
     enum shoal_err rc = state_batch_get(r->view.state, r->view.txn, &b, r->what.with_payload, why);
     for (size_t i = 0; i < b.len && rc == SHOAL_OK; i++) {
         const struct state_seen *seen = &b.seen[i];
-        bool met = b.found[i];
+        bool met = b.found[i] && !generation_hides(r->view.g, seen->point.row);
         records[i] = (struct shard_record){ .id = seen->id };
         /* A hit that did not change matches: so it was found. Another may not match any more. */
         if (met && test->filter != NULL &&
@@ -249,6 +250,15 @@ enum shoal_err shard_fetch_hits(struct shard *s, struct shard_hit *hits, size_t 
 
 /* --- scroll ----------------------------------------------------------------------------------- */
 
+static enum shoal_err next_visible(struct filter_walk *walk, const struct generation *g,
+                                   struct state_seen *out, struct errbuf *why)
+{
+    do {
+        TRY(filter_walk_next(walk, out, why));
+    } while (generation_hides(g, out->point.row));
+    return SHOAL_OK;
+}
+
 /* The page, and the one after it. */
 static enum shoal_err scroll_page(struct shard_reading *r, struct filter_walk *walk, uint32_t limit,
                                   struct shard_record *records, size_t *n_out,
@@ -256,7 +266,7 @@ static enum shoal_err scroll_page(struct shard_reading *r, struct filter_walk *w
 {
     struct state_seen seen;
     for (size_t n = 0;; n++) {
-        enum shoal_err rc = filter_walk_next(walk, &seen, why);
+        enum shoal_err rc = next_visible(walk, r->view.g, &seen, why);
         if (rc == SHOAL_ENOTFOUND) {
             *n_out = n;
             return SHOAL_OK;
@@ -348,7 +358,7 @@ static enum shoal_err count_points(struct shard *s, const struct filter *filter,
     }
     rc = filter_walk_begin(&walk, v.state, v.txn, NULL, NULL, filter, NULL, false, why);
     while (rc == SHOAL_OK) {
-        rc = filter_walk_next(&walk, &seen, why);
+        rc = next_visible(&walk, v.g, &seen, why);
         n += rc == SHOAL_OK;
     }
     filter_walk_end(&walk);
@@ -371,33 +381,30 @@ static enum shoal_err count(struct shard *s, const struct filter *filter, uint32
     if (!shard__has_all_rows(s)) {
         return count_points(s, filter, out, why);
     }
-    struct generation *g = shard__pin(s);
-    enum shoal_err rc = filter_rows(s, filter, &forms, 0, &g, &rows, &result, why);
-    generation_unref(g);
-    if (rc != SHOAL_OK) {
-        return rc;
+    SCOPED(generation_unref) struct generation *g = shard__pin(s);
+    TRY(hiding_narrow(s, &g, why));
+    if (filter_is_empty(filter)) {
+        *out = g->points;
+        return SHOAL_OK;
     }
+    TRY(filter_rows(s, filter, &forms, 0, &g, &rows, &result, why));
     *out = result.is_lazy ? (uint64_t)((double)result.share * (double)rows.len) : rows.len;
     row_set_release(&rows);
     return SHOAL_OK;
 }
 
-enum shoal_err shard__count(struct shard *s, const struct generation *g,
-                            const struct filter *filter, uint64_t *out, struct errbuf *why)
+enum shoal_err shard__count(struct shard *s, const struct filter *filter, uint64_t *out,
+                            struct errbuf *why)
 {
     *out = 0;
-    if (!filter_is_empty(filter)) {
-        return count(s, filter, 0, out, why);
-    }
-    *out = shard__points(s, g);
-    return SHOAL_OK;
+    return count(s, filter, 0, out, why);
 }
 
 enum shoal_err shard_count(struct shard *s, const struct filter *filter, uint64_t *out,
                            struct errbuf *why)
 {
     struct generation *g = shard__enter(s);
-    enum shoal_err rc = shard__count(s, g, filter, out, why);
+    enum shoal_err rc = shard__count(s, filter, out, why);
     shard__leave(s, g);
     return shard__note_damage(s, rc, why);
 }
@@ -406,9 +413,8 @@ enum shoal_err shard_estimate_count(struct shard *s, const struct filter *filter
                                     struct errbuf *why)
 {
     struct generation *g = shard__enter(s);
-    *out = shard__points(s, g);
-    enum shoal_err rc = filter_is_empty(filter) ? SHOAL_OK
-                                                : count(s, filter, ESTIMATE_MATCHES, out, why);
+    *out = 0;
+    enum shoal_err rc = count(s, filter, ESTIMATE_MATCHES, out, why);
     shard__leave(s, g);
     return shard__note_damage(s, rc, why);
 }

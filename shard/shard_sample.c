@@ -7,8 +7,10 @@ static enum shoal_err scan(void *arg, const struct shard_query *q, struct recall
     struct shard *s = arg;
     struct shard_work work;
     shard__work_begin(s, q->deadline_ns, &work);
+    hiding_set(true);
     const enum shoal_err rc = work_end(&work.meter,
                                        shard__search_sample(s, q, out->hits, &out->len), NULL);
+    hiding_set(false);
     struct generation *g = shard__pin(s);
     out->applied = g->applied;
     out->on_disk = out->on_disk || generation_is_on_disk(g, q->space);

@@ -5,6 +5,7 @@
  * this changes little, since both numbers include them. Growing rows are counted one by one, and so
  * are all rows that match a filter. */
 #include "shard/filter_rows.h"
+#include "shard/hiding.h"
 #include "shard/shard_view.h"
 
 static void count_row(const struct shard_count_terms *q, const float *row, uint32_t len,
@@ -45,10 +46,11 @@ static void count_all(const struct shard_count_terms *q, const struct generation
     }
 }
 
-static enum shoal_err count_matching(struct shard *s, const struct shard_count_terms *q,
-                                     struct shard_terms *out, struct errbuf *why)
+static enum shoal_err count_matching(struct shard *s, struct generation *of,
+                                     const struct shard_count_terms *q, struct shard_terms *out,
+                                     struct errbuf *why)
 {
-    struct generation *g = shard__pin(s);
+    struct generation *g = generation_ref(of);
     struct filter_result result;
     struct row_set rows;
     enum shoal_err rc = filter_rows(s, q->filter, NULL, q->deadline_ns, &g, &rows, &result, why);
@@ -98,13 +100,14 @@ enum shoal_err shard_terms(struct shard *s, const struct shard_count_terms *q,
         goto done;
     }
     rc = shard__check_health(s, why);
+    rc = rc == SHOAL_OK ? hiding_narrow(s, &g, why) : rc;
     if (rc != SHOAL_OK) {
         goto done;
     }
     if (filter_is_empty(q->filter)) {
         count_all(q, g, out);
     } else {
-        rc = count_matching(s, q, out, why);
+        rc = count_matching(s, g, q, out, why);
     }
 done:
     shard__leave(s, g);

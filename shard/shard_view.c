@@ -141,7 +141,7 @@ static enum shoal_err take_view(struct shard *s, bool is_long, struct shard_view
     return rc;
 }
 
-enum shoal_err shard__view_begin(struct shard *s, struct shard_view *v, struct errbuf *why)
+static enum shoal_err find_view(struct shard *s, struct shard_view *v, struct errbuf *why)
 {
     for (int i = 0; i < VIEW_TRIES; i++) {
         const enum shoal_err rc = try_view(s, v, why);
@@ -152,9 +152,25 @@ enum shoal_err shard__view_begin(struct shard *s, struct shard_view *v, struct e
     return take_view(s, false, v, why);
 }
 
+static enum shoal_err narrow(struct shard *s, struct shard_view *v, struct errbuf *why)
+{
+    const enum shoal_err rc = hiding_narrow_view(s, v, why);
+    if (rc != SHOAL_OK) {
+        shard__view_end(v);
+    }
+    return rc;
+}
+
+enum shoal_err shard__view_begin(struct shard *s, struct shard_view *v, struct errbuf *why)
+{
+    TRY(find_view(s, v, why));
+    return narrow(s, v, why);
+}
+
 enum shoal_err shard__view_begin_long(struct shard *s, struct shard_view *v, struct errbuf *why)
 {
-    return take_view(s, true, v, why);
+    TRY(take_view(s, true, v, why));
+    return narrow(s, v, why);
 }
 
 /* Whether some condition of the filter has no index, so that payloads are read one by one. */

@@ -10,7 +10,8 @@
  *     search/            searches
  *
  * Vectors lie in the generation; ids, versions and payloads in state.mdb. A writer changes the two
- * one after the other, so a view takes both at the same applied index.
+ * one after the other, so a view takes both at the same applied index. In a thread that answers a
+ * read, its generation lacks the hidden points (hiding.h).
  *
  * Threads: a view belongs to one call. While it is open its thread writes nothing (store.h). */
 #ifndef SHOAL_SHARD_SHARD_VIEW_H
@@ -161,8 +162,8 @@ enum shoal_err shard__fetch_one(const struct shard_reading *r, const struct poin
                                 struct shard_record *out, struct errbuf *why);
 
 /* As shard_count, between shard__enter and shard__leave. */
-enum shoal_err shard__count(struct shard *s, const struct generation *g,
-                            const struct filter *filter, uint64_t *out, struct errbuf *why);
+enum shoal_err shard__count(struct shard *s, const struct filter *filter, uint64_t *out,
+                            struct errbuf *why);
 
 /* Calls `found` with the values that a point's stored payload has at the path; NULL: with all of
  * it. */

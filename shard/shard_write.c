@@ -15,13 +15,16 @@
 #include "shard/filter/filter_lookup.h"
 #include "shard/shard_fill.h"
 #include "shard/shard_private.h"
+#include "shard/state/marks.h"
 #include "shard/store/store_reserve.h"
+#include "shard/write_hiding.h"
 #include "shard/write_survey.h"
 
 #include <inttypes.h>
 
-/* Ids and payload slices of OP_POINTS_MAX points, rows that had to be aligned, and a filter. */
-#define DECODE_BYTES_MAX (2 * (size_t)RLOG_ENTRY_MAX + 2 * (size_t)FILTER_BYTES_MAX)
+/* Ids and payload slices of OP_POINTS_MAX points, rows that had to be aligned, and a filter; and
+ * all that again for an op that is changed. */
+#define DECODE_BYTES_MAX (4 * (size_t)RLOG_ENTRY_MAX + 2 * (size_t)FILTER_BYTES_MAX)
 /* An operation in state.mdb: values take part of a page, pages are copied when they change. */
 #define COST_FACTOR 3
 #define COST_LEAST (64 << 10)
@@ -39,6 +42,8 @@ struct shard_write {
     const struct shard_guard *guards;
     size_t guards_len;
     uint32_t schema_tag;
+    bool sees_hidden;
+    const struct own_write *own; /* NULL: it has come in a request */
     struct write_survey survey;
     bool is_repeat;
 };
@@ -133,12 +138,25 @@ static enum shoal_err admit_op(const struct shard_write *w, int64_t *cost, struc
         return rc;
     }
     points = w->survey.matches;
-    rc = w->survey.is_counted ? SHOAL_OK : shard__count(s, w->inside, w->op.filter, &points, why);
+    rc = w->survey.is_counted ? SHOAL_OK : shard__count(s, w->op.filter, &points, why);
     if (rc != SHOAL_OK) {
         return rc;
     }
     *cost = cost_of(w, points);
     return admit(s, *cost, why);
+}
+
+/* Whether it is a guarded upsert of nothing but blanks and drafts, as deletes a large document. */
+static bool only_hides(const struct shard_write *w)
+{
+    bool hides = w->op.kind == OP_UPSERT && w->guards_len > 0;
+    for (uint32_t i = 0; hides && i < w->op.points_len; i++) {
+        struct marks m;
+        hides = vectors_spaces(&w->op.vectors[i]) == 0 &&
+                marks_read(w->op.payloads[i], &m, NULL) == SHOAL_OK &&
+                (m.is_draft || m.expires_us <= 0);
+    }
+    return hides;
 }
 
 /* Some writes that add a little have to work on a full disk: a change of readers alone, the index
@@ -150,7 +168,7 @@ static bool may_use_reserve(const struct shard_write *w)
     struct slice field;
     if ((w->op.kind != OP_SET_PAYLOAD && w->op.kind != OP_CREATE_INDEX) ||
         json_parse(w->op.payloads[0], &doc, NULL) != SHOAL_OK) {
-        return false;
+        return only_hides(w);
     }
     const struct json_value v = json_root(doc);
     const bool may = w->op.kind == OP_CREATE_INDEX
@@ -321,6 +339,9 @@ static enum shoal_err check_guards(const struct shard_write *w, struct errbuf *w
                      : err_set(why, SHOAL_EEXISTS, "another write has changed a point meanwhile");
         }
     }
+    if (rc == SHOAL_OK && w->own != NULL && w->own->check != NULL) {
+        rc = w->own->check(w->own, &v, why);
+    }
     shard__view_end(&v);
     return rc;
 }
@@ -423,7 +444,8 @@ static enum shoal_err wait_for_turn(const struct shard_write *w, uint64_t *held_
     const struct op *op = &w->op;
     const bool makes_rows = op->kind == OP_UPSERT || op->kind == OP_UPDATE_VECTORS ||
                             op->kind == OP_DELETE_VECTORS;
-    if (!makes_rows || op->points_len == 0) { /* 0: a filter chooses, and nobody knows how many */
+    /* Without points a filter chooses, and nobody knows how many. */
+    if (!makes_rows || op->points_len == 0 || only_hides(w)) {
         return SHOAL_OK;
     }
     const enum shoal_err rc = pacer_wait(&w->s->pacer, op->points_len, w->deadline_ns, held_ns,
@@ -534,6 +556,34 @@ static enum shoal_err survey_and_propose(struct shard_write *w, struct shard_wri
     return rc;
 }
 
+static enum shoal_err encode(const struct op *op, struct arena *arena, struct slice *out)
+{
+    SCOPED(buf_release) struct buf bytes = buf_make(RLOG_ENTRY_MAX);
+    TRY(op_encode(&bytes, op));
+    return buf_keep(&bytes, arena, out);
+}
+
+/* A client's write does not see hidden points (write_hiding.h). */
+static enum shoal_err propose_visible(struct shard_write *w, struct arena *arena,
+                                      struct shard_written *out, struct errbuf *why)
+{
+    struct write_hiding hiding;
+    char name[POINT_ID_TEXT_MAX];
+    TRY(write_hiding_adapt(w->s, &w->op, w->deadline_ns, arena, &hiding, why));
+    if (hiding.is_empty) {
+        *out = (struct shard_written){ .index = shard_applied(w->s), .visible = true };
+    } else {
+        TRY(hiding.is_changed ? encode(&w->op, arena, &w->bytes) : SHOAL_OK);
+        TRY(survey_and_propose(w, out, why));
+    }
+    /* As for points that are not there, only a caller who waits is told. */
+    if (!hiding.misses || w->until == SHARD_DURABLE || w->until == SHARD_SOON) {
+        return SHOAL_OK;
+    }
+    (void)point_id_print(&hiding.missed, name);
+    return err_set(why, SHOAL_ENOTFOUND, "No point with id %s found", name);
+}
+
 static enum shoal_err write_op(struct shard_write *w, const struct filter *filter,
                                struct arena *arena, struct shard_written *out, struct errbuf *why)
 {
@@ -566,7 +616,7 @@ static enum shoal_err write_op(struct shard_write *w, const struct filter *filte
     if (!shard__takes(w->inside, w->op.kind)) {
         return err_set(why, SHOAL_ECONFLICT, "%s", SHARD_CLOSED_TEXT); /* and leaves no entry */
     }
-    return survey_and_propose(w, out, why);
+    return w->sees_hidden ? survey_and_propose(w, out, why) : propose_visible(w, arena, out, why);
 }
 
 /* A new index is visible when it is filled. */
@@ -582,8 +632,8 @@ static enum shoal_err await_index(const struct shard_request *q, struct shard *s
     return rc == SHOAL_ETIMEOUT && until == SHARD_IN_TIME ? SHOAL_OK : rc;
 }
 
-enum shoal_err shard__write(struct shard *s, const struct shard_request *q,
-                            struct shard_answer *out)
+static enum shoal_err answer_write(struct shard *s, const struct shard_request *q,
+                                   const struct own_write *own, struct shard_answer *out)
 {
     struct arena arena;
     struct shard_work work;
@@ -594,9 +644,12 @@ enum shoal_err shard__write(struct shard *s, const struct shard_request *q,
                              .inside = shard__enter(s),
                              .guards = q->write.guards,
                              .guards_len = q->write.guards_len,
-                             .schema_tag = q->write.schema_tag };
+                             .schema_tag = q->write.schema_tag,
+                             .sees_hidden = q->sees_hidden || q->write.guards_len > 0,
+                             .own = own };
     arena_init(&arena, DECODE_BYTES_MAX);
     write_survey_init(&w.survey, s, &w.op);
+    w.survey.is_guarded = w.guards_len > 0;
     shard__work_begin(s, q->deadline_ns, &work);
     out->written = (struct shard_written){ .index = 0 };
     enum shoal_err rc = write_op(&w, q->write.filter, &arena, &out->written, &out->why);
@@ -608,6 +661,30 @@ enum shoal_err shard__write(struct shard *s, const struct shard_request *q,
     shard__leave(s, w.inside);
     arena_release(&arena);
     return rc;
+}
+
+enum shoal_err shard__write(struct shard *s, const struct shard_request *q,
+                            struct shard_answer *out)
+{
+    return answer_write(s, q, NULL, out);
+}
+
+enum shoal_err shard__write_own(struct shard *s, const struct own_write *w, struct errbuf *why)
+{
+    SCOPED(arena_release) struct arena arena = arena_make(DECODE_BYTES_MAX);
+    struct op op = w->op;
+    struct shard_answer answer = { .rc = SHOAL_OK };
+    struct shard_request q = { .kind = SHARD_WRITE,
+                               .deadline_ns = w->deadline_ns,
+                               .sees_hidden = true,
+                               .write = { .filter = op.filter,
+                                          .until = SHARD_VISIBLE,
+                                          .guards = w->guards,
+                                          .guards_len = w->guards_len } };
+    TRY(filter_print(op.filter, &arena, &op.filter_json, why));
+    TRY(encode(&op, &arena, &q.write.op));
+    const enum shoal_err rc = answer_write(s, &q, w, &answer);
+    return rc == SHOAL_OK ? rc : err_set(why, rc, "%s", err_why(&answer.why, rc));
 }
 
 enum shoal_err shard_write(struct shard *s, struct slice op, enum shard_until until,

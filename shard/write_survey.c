@@ -1,9 +1,12 @@
 #include "shard/write_survey.h"
 
 #include "base/json/json.h"
+#include "base/point/hidden_members.h"
 #include "base/work.h"
+#include "shard/filter/filter_audit.h"
 #include "shard/filter_walk.h"
 #include "shard/shard_view.h"
+#include "shard/state/marks.h"
 
 #include <inttypes.h>
 
@@ -164,6 +167,72 @@ static enum shoal_err evaluate_changed(struct write_survey *v, const struct shar
     return rc;
 }
 
+struct marked_rows {
+    struct write_survey *survey;
+    const struct shard_view *view;
+    struct shard_test test;
+    enum shoal_err rc;
+    struct errbuf *why;
+};
+
+static enum shoal_err take_marked(struct marked_rows *m, uint64_t row)
+{
+    struct row_place place;
+    struct point_id id;
+    struct state_point p;
+    bool matches = false;
+    if (!generation_find(m->view->g, row, &place)) {
+        return SHOAL_OK;
+    }
+    TRY_PREFIX(generation_id(m->view->g, &place, &id), m->why, "the id of a row");
+    TRY(state_point_get(m->view->state, m->view->txn, &id, &p, m->why));
+    TRY(shard__is_met(&m->test, &id, &p, &matches, m->why));
+    return matches && ++m->survey->matches <= RESOLVED_POINTS_MAX
+               ? add_candidate(m->survey, &id, true, m->why)
+               : SHOAL_OK;
+}
+
+static void see_marked(void *arg, uint64_t row)
+{
+    struct marked_rows *m = arg;
+    if (m->rc == SHOAL_OK) {
+        m->rc = take_marked(m, row);
+    }
+}
+
+static enum shoal_err find_revisions(const struct write_survey *v, struct postings *p,
+                                     struct rows *out, struct errbuf *why)
+{
+    struct rows_union all = { .arena = p->arena };
+    for (size_t i = 0; i < v->revisions_len; i++) {
+        TRY(marks_add_revision(p, v->revisions[i], &all, why));
+    }
+    return rows_union_finish(&all, out);
+}
+
+/* Adds the rows of the revisions that have come since the last pass. */
+static enum shoal_err walk_revisions(struct write_survey *v, const struct shard_view *view,
+                                     struct errbuf *why)
+{
+    SCOPED(arena_release) struct arena arena = arena_make(FILTER_LOOKUP_BYTES_MAX);
+    struct postings p = { .state = view->state, .txn = view->txn, .arena = &arena };
+    struct rows rows = rows_none();
+    struct marked_rows m = { .survey = v,
+                             .view = view,
+                             .test = { .state = view->state,
+                                       .schema = &view->g->schema,
+                                       .txn = view->txn,
+                                       .filter = v->op->filter },
+                             .why = why };
+    m.rc = v->next_row > 0 ? evaluate_changed(v, view, why) : SHOAL_OK;
+    m.rc = m.rc == SHOAL_OK ? find_revisions(v, &p, &rows, why) : m.rc;
+    rows_each_between(&rows, v->next_row, view->g->next_row, see_marked, &m);
+    v->next_row = m.rc == SHOAL_OK ? view->g->next_row : v->next_row;
+    shard__test_end(&m.test);
+    postings_end(&p);
+    return m.rc;
+}
+
 typedef enum shoal_err pass_fn(struct write_survey *v, const struct shard_view *view,
                                struct errbuf *why);
 
@@ -192,7 +261,8 @@ static enum shoal_err run_pass(struct write_survey *v, pass_fn *pass, bool is_br
 enum shoal_err write_survey_refresh(struct write_survey *v, bool is_brief, bool *is_done,
                                     struct errbuf *why)
 {
-    return run_pass(v, evaluate_changed, is_brief, is_done, why);
+    return run_pass(v, v->revisions_len > 0 ? walk_revisions : evaluate_changed, is_brief, is_done,
+                    why);
 }
 
 /* --- the whole -------------------------------------------------------------------------------- */
@@ -227,13 +297,19 @@ enum shoal_err write_survey_run(struct write_survey *v, uint64_t deadline_ns, st
 {
     static const struct shard_fresh acknowledged = { .latest = true };
     const struct op *op = v->op;
-    pass_fn *const pass = op->points_len == 0 ? walk : evaluate_changed;
+    if (v->is_guarded && op->points_len == 0) {
+        v->revisions = filter_required_texts(op->filter, SLICE_LIT(REVISION_MEMBER),
+                                             &v->revisions_len);
+    }
+    pass_fn *const pass = v->revisions_len > 0  ? walk_revisions
+                          : op->points_len == 0 ? walk
+                                                : evaluate_changed;
     uint64_t seen = 0;
     bool is_done = op->filter == NULL;
     TRY(take_op(v, why));
     const bool is_plain = !v->has_costly_edit && filter_weight(op->filter) <= PLAIN_WEIGHT_MAX;
     v->is_counted = op->points_len == 0;
-    if (is_plain && !is_done) {
+    if (is_plain && !is_done && v->revisions_len == 0) {
         TRY(run_pass(v, pass, true, &is_done, why));
     }
     if (is_plain && is_done) {

@@ -11,6 +11,9 @@
  * (upkeep/write_gate.h). So a write never touches a point that does not match at its place in the
  * log. A point that another write makes match meanwhile counts as written after this one.
  *
+ * A guarded filter that requires one of some revisions is always resolved, by the marks
+ * (state/marks.h), which no filter of an entry can use. It gets all points that match at its place.
+ *
  * An edit of payloads cannot be made cheaper in this way. It is refused when its work is out of
  * proportion to the points that it changes.
  *
@@ -23,6 +26,7 @@
 #include "shard/state/payload_edit.h"
 
 struct write_survey {
+    bool is_guarded;  /* The caller sets it: the write is the server's own, and knows of marks. */
     bool is_counted;  /* `matches` is known */
     uint64_t matches; /* points that the filter has chosen */
     bool is_resolved; /* the entry must come from write_survey_encode */
@@ -31,8 +35,11 @@ struct write_survey {
     struct shard *shard;
     const struct op *op;
     struct arena arena;
-    struct buf candidates; /* struct surveyed_point */
-    uint64_t applied;      /* the candidates were evaluated at this index */
+    struct buf candidates;         /* struct surveyed_point */
+    uint64_t applied;              /* the candidates were evaluated at this index */
+    const struct slice *revisions; /* of which the filter requires one, if the write is guarded */
+    size_t revisions_len;
+    uint64_t next_row; /* when their rows were listed */
     struct payload_edit edit;
     bool has_costly_edit;
     uint64_t edit_credit; /* steps that edits may still take */

@@ -243,6 +243,7 @@ static const struct message_row search_rows[] = {
     FIELD(of.search.groups.has_all_points, 0),
     FIELD(of.search.params.miss_weight, 0),
     FIELD(partial, 0),
+    FIELD(of.sees_hidden, 0),
     RAW_IF_SET(of.search.scorer.lens, of.search.scorer.examples_len),
     RAW_COUNTED(of.search.vector, count_words),
     RAW_IF_SET(of.search.scorer.weights, of.search.scorer.examples_len),
@@ -266,6 +267,7 @@ static const struct message_row fetch_rows[] = {
     FIELD(what.path, WIRE_KEY_MAX), FIELD(filter_json, WIRE_PAYLOAD_MAX),
     FIELD(fresh.latest, 0),         FIELD(fresh.since, UINT64_MAX),
     FIELD(flow, UINT64_MAX),        FIELD(what.attachment, 0),
+    FIELD(sees_hidden, 0),
 };
 static const struct message_table fetch = { TABLE(fetch_rows, 4) };
 
@@ -279,6 +281,7 @@ static const struct message_row scroll_rows[] = {
     FIELD(fresh.latest, 0),
     FIELD(fresh.since, UINT64_MAX),
     FIELD(flow, UINT64_MAX),
+    FIELD(sees_hidden, 0),
 };
 static const struct message_table scroll = { TABLE(scroll_rows, 6) };
 
@@ -294,6 +297,7 @@ static const struct message_row order_rows[] = {
     FIELD(fresh.latest, 0),
     FIELD(fresh.since, UINT64_MAX),
     FIELD(flow, UINT64_MAX),
+    FIELD(sees_hidden, 0),
 };
 static const struct message_table order = { TABLE(order_rows, 8) };
 
@@ -306,6 +310,7 @@ static const struct message_row facet_rows[] = {
     FIELD(fresh.latest, 0),
     FIELD(fresh.since, UINT64_MAX),
     FIELD(flow, UINT64_MAX),
+    FIELD(sees_hidden, 0),
 };
 static const struct message_table facet = { TABLE(facet_rows, 5) };
 
@@ -313,14 +318,15 @@ static const struct message_row terms_rows[] = {
     FIELD(shard, UINT64_MAX),         FIELD(terms.space, SPACES_MAX - 1),
     FIELD(terms.len, WIRE_TERMS_MAX), FIELD(filter_json, WIRE_PAYLOAD_MAX),
     FIELD(fresh.latest, 0),           FIELD(fresh.since, UINT64_MAX),
-    FIELD(flow, UINT64_MAX),          RAW(terms.terms, terms.len),
+    FIELD(flow, UINT64_MAX),          FIELD(sees_hidden, 0),
+    RAW(terms.terms, terms.len),
 };
 static const struct message_table terms = { TABLE(terms_rows, 3) };
 
 static const struct message_row words_rows[] = {
     FIELD(shard, UINT64_MAX), FIELD(words.key, WIRE_KEY_MAX), FIELD(words.text, WIRE_PAYLOAD_MAX),
     FIELD(fresh.latest, 0),   FIELD(fresh.since, UINT64_MAX), FIELD(filter_json, WIRE_PAYLOAD_MAX),
-    FIELD(flow, UINT64_MAX),
+    FIELD(flow, UINT64_MAX),  FIELD(sees_hidden, 0),
 };
 static const struct message_table words = { TABLE(words_rows, 3) };
 
@@ -328,6 +334,7 @@ static const struct message_row count_rows[] = {
     FIELD(shard, UINT64_MAX), FIELD(filter_json, WIRE_PAYLOAD_MAX),
     FIELD(fresh.latest, 0),   FIELD(fresh.since, UINT64_MAX),
     FIELD(flow, UINT64_MAX),  FIELD(count.may_estimate, 0),
+    FIELD(sees_hidden, 0),
 };
 static const struct message_table count = { TABLE(count_rows, 2) };
 
@@ -338,6 +345,7 @@ static const struct message_row write_rows[] = {
     FIELD(flow, UINT64_MAX),
     LIST(write.guards, write.guards_len, WIRE_POINTS_MAX, guard),
     FIELD(write.schema_tag, UINT32_MAX),
+    FIELD(sees_hidden, 0),
     FIELD_AS(ROW_RAW_BYTES, write.op),
 };
 static const struct message_table write = { TABLE(write_rows, 3) };

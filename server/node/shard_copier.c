@@ -51,7 +51,8 @@ static enum shoal_err write_op(const struct shard_copier *c, struct op *op, stru
         const uint64_t now_ns = clock_mono_ns(c->clock);
         const struct query_context ctx = { .clock = c->clock,
                                            .deadline_ns = now_ns + WRITE_NS,
-                                           .arena = &arena };
+                                           .arena = &arena,
+                                           .sees_hidden = true };
         err_clear(why);
         const enum shoal_err rc = query_write(c->to, &ctx, op, SHARD_DURABLE, &written, why);
         if (atomic_load(c->stop)) {

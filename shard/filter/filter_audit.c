@@ -59,6 +59,20 @@ bool filter_requires_value(const struct filter *f, struct slice path)
     return f != NULL && clause_requires_value(&f->root, path);
 }
 
+const struct slice *filter_required_texts(const struct filter *f, struct slice path, size_t *len)
+{
+    *len = 0;
+    for (size_t i = 0; f != NULL && i < f->root.must.len; i++) {
+        const struct filter_condition *c = &f->root.must.items[i];
+        const struct filter_list *l = filter__wanted_values(c);
+        if (l != NULL && slice_equal(c->name, path)) {
+            *len = l->texts_len;
+            return l->texts;
+        }
+    }
+    return NULL;
+}
+
 /* --- form ------------------------------------------------------------------------------------- */
 
 static bool is_empty_list(const struct filter_condition *c)

@@ -18,6 +18,8 @@ void filter_measure(const struct filter *f, struct filter_size *out);
 /* Returns whether `must` holds points to listed values at the path, by match.value or match.any.
  * The path is spelled as by field_name. */
 bool filter_requires_value(const struct filter *f, struct slice path);
+/* Returns the texts of a match on the path in the filter's own `must`. *len is 0 without one. */
+const struct slice *filter_required_texts(const struct filter *f, struct slice path, size_t *len);
 
 struct filter_keys {
     const char *const *known; /* members of the payload; the list ends with NULL */

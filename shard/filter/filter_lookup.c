@@ -298,6 +298,10 @@ enum shoal_err filter_look_up(const struct filter *f, const struct state *state,
     if (rc != SHOAL_OK) {
         return rc;
     }
+    if (g != NULL && (generation_drop_hidden(g, arena, &v.sure) != SHOAL_OK ||
+                      generation_drop_hidden(g, arena, &v.maybe) != SHOAL_OK)) {
+        return verdict__no_memory(why);
+    }
     assert(!v.exact || rows_count(&v.sure) == rows_count(&v.maybe));
     out->sure = v.sure;
     out->maybe = v.maybe;

@@ -6,7 +6,7 @@
  * without an index costs a look at those payloads that the other conditions leave undecided.
  *
  * Because of negations the sets may hold rows that are dead or do not exist. The caller drops them,
- * with the generation of the same applied index.
+ * with the generation of the same applied index. They never hold rows that this one hides.
  *
  * Threads: as state.h. The sets live in the arena and in the transaction. */
 #ifndef SHOAL_SHARD_FILTER_LOOKUP_H

@@ -22,7 +22,7 @@ static enum shoal_err find_point(struct search_step *step, size_t i, struct stat
 {
     const struct search_scope *s = step->plan->scope;
     const enum shoal_err rc = state_point_get(s->view.state, s->view.txn, &s->q->ids[i], p, why);
-    *is_found = rc == SHOAL_OK;
+    *is_found = rc == SHOAL_OK && !generation_hides(s->g, p->row);
     if (*is_found) {
         step->versions[i] = p->version;
         step->tally.scanned++;

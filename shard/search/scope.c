@@ -1,5 +1,6 @@
 #include "shard/search/scope.h"
 
+#include "shard/hiding.h"
 #include "shard/row_set_cache.h"
 #include "shard/search/check.h"
 #include "shard/search/pass.h"
@@ -81,7 +82,7 @@ static enum shoal_err find_listed_texts(struct search_scope *s, struct errbuf *w
         struct state_point p;
         const enum shoal_err rc = state_point_get(s->view.state, s->view.txn, &s->q->ids[i], &p,
                                                   why);
-        if (rc == SHOAL_ENOTFOUND) {
+        if (rc == SHOAL_ENOTFOUND || (rc == SHOAL_OK && generation_hides(s->g, p.row))) {
             continue;
         }
         TRY(rc);
@@ -123,6 +124,7 @@ enum shoal_err search__scope_open(struct search_scope *scope, struct shard *shar
     *scope = (struct search_scope){
         .shard = shard, .q = q, .ranking = ranking_of(q), .g = shard__enter(shard)
     };
+    TRY(hiding_narrow(shard, &scope->g, why));
     TRY(take_space(scope, why));
     shard__space_options(shard, q->space, &scope->options);
     TRY(shard__check_health(shard, why));

@@ -62,7 +62,9 @@ enum shoal_err generation_copy(const struct generation *g, struct generation **o
                                  .chunks_len = g->chunks_len,
                                  .segments = segments,
                                  .segments_len = g->segments_len,
-                                 .words = words };
+                                 .words = words,
+                                 .marks = g->marks };
+    atomic_init(&copy->clear_until_us, atomic_load(&g->clear_until_us));
     atomic_init(&copy->refs, 1);
     for (size_t i = 0; i < g->chunks_len; i++) {
         chunks[i] = g->chunks[i];
@@ -97,6 +99,8 @@ void generation_unref(struct generation *g)
         segment_view_release(&g->segments[i]);
     }
     word_parts_release(&g->words);
+    generation_unref(g->visible);
+    hidden_rows_unref(g->hidden);
     mem_free(g->chunks);
     mem_free(g->segments);
     mem_free(g);
@@ -147,6 +151,13 @@ bool generation_find(const struct generation *g, uint64_t row, struct row_place 
     const struct segment_view *v = &g->segments[place->segment];
     return segment_find(v->segment, row, &place->at) &&
            (v->alive == NULL || bits_get(v->alive, place->at));
+}
+
+enum shoal_err generation_drop_hidden(const struct generation *g, struct arena *arena,
+                                      struct rows *rows)
+{
+    const struct rows all = *rows;
+    return g->hidden == NULL ? SHOAL_OK : rows_without(arena, &all, &g->hidden->rows, rows);
 }
 
 void generation_vectors(const struct generation *g, const struct row_place *place,

@@ -28,6 +28,7 @@
 #define SHOAL_SHARD_GENERATION_H
 
 #include "shard/segment/chunk.h"
+#include "shard/segment/hidden_rows.h"
 #include "shard/segment/segment.h"
 #include "shard/segment/word_parts.h"
 #include "shard/store/bits.h"
@@ -67,6 +68,11 @@ struct generation {
     struct segment_view *segments; /* ascending by rows */
     size_t segments_len;
     struct word_parts words; /* of its text indexes */
+    /* Of hidden points (shard/hiding.h). Readers set the middle two in a published generation. */
+    struct mark_changes marks;
+    _Atomic int64_t clear_until_us; /* No row is hidden before then. 0: not known. */
+    struct generation *visible;     /* its copy without them, or NULL */
+    struct hidden_rows *hidden;     /* of such a copy: the rows that it lacks; else NULL */
 };
 
 /* Where a row is. */
@@ -81,6 +87,12 @@ static inline bool generation_is_closed(const struct generation *g)
     return g->closing.closed_at > g->closing.opened_at;
 }
 
+/* Whether state.mdb has a point at this row that the generation's readers leave out. */
+static inline bool generation_hides(const struct generation *g, uint64_t row)
+{
+    return g->hidden != NULL && rows_has(&g->hidden->rows, row);
+}
+
 /* An empty generation whose first row will be first_row. The caller has one reference. */
 SHOAL_MUST_CHECK enum shoal_err generation_new(const struct schema *schema, uint64_t first_row,
                                                struct generation **out);
@@ -88,6 +100,10 @@ SHOAL_MUST_CHECK enum shoal_err generation_copy(const struct generation *g,
                                                 struct generation **out);
 struct generation *generation_ref(struct generation *g);
 void generation_unref(struct generation *g); /* NULL is fine */
+
+/* Takes the rows that it hides out of a set. SHOAL_ENOMEM. */
+SHOAL_MUST_CHECK enum shoal_err generation_drop_hidden(const struct generation *g,
+                                                       struct arena *arena, struct rows *rows);
 
 /* Changes the schema. For new spaces it sets first_row and begins a new chunk, since older chunks
  * have no room for their vectors. Growing vectors whose element changes are packed again.

@@ -4,6 +4,7 @@
 #include "base/json/json.h"
 #include "base/order.h"
 #include "shard/state/field_keys.h"
+#include "shard/state/marks.h"
 #include "shard/state/state_tables.h"
 #include "shard/state/word_index.h"
 
@@ -96,8 +97,9 @@ static enum shoal_err change_fields(struct field_index *x, struct field *fields,
 static enum shoal_err change(struct field_index *x, uint64_t row, struct slice payload, bool add,
                              struct errbuf *why)
 {
-    enum shoal_err rc = change_fields(x, x->fields.items, x->fields.len, row, payload, add, why);
-    return rc == SHOAL_OK && x->changes.len >= CHANGES_MAX ? field_index_flush(x, why) : rc;
+    TRY(change_fields(x, x->fields.items, x->fields.len, row, payload, add, why));
+    TRY(x->g != NULL ? marks_change(&x->changes, x->g, row, payload, add, why) : SHOAL_OK);
+    return x->changes.len >= CHANGES_MAX ? field_index_flush(x, why) : SHOAL_OK;
 }
 
 enum shoal_err field_index_remove(struct field_index *x, uint64_t row, struct slice payload,

@@ -15,7 +15,7 @@
 #include "shard/state/postings.h"
 
 struct field_index {
-    struct generation *g; /* gets the changes of texts; the caller's to set, or NULL */
+    struct generation *g; /* gets the changes of texts and marks; the caller's to set, or NULL */
     uint64_t published;   /* g->words.serial when the run began; likewise */
     const struct state *state;
     struct store_txn *txn;

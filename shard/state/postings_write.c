@@ -6,6 +6,7 @@
 #include "base/array.h"
 #include "base/hash.h"
 #include "base/mem.h"
+#include "shard/state/marks.h"
 #include "shard/state/postings_key.h"
 
 #include <assert.h>
@@ -558,7 +559,8 @@ enum shoal_err postings_trim(const struct state *s, struct store_txn *txn,
         const uint32_t number = key.len < POSTING_HEAD_LEN
                                     ? 0
                                     : __builtin_bswap32(bytes_get_le32(key.data));
-        if (fields_numbered(fields, number) != NULL) {
+        if (fields_numbered(fields, number) != NULL ||
+            (number >= MARK_EXPIRY && number <= MARK_REVISION)) {
             uint8_t next[sizeof(number)];
             bytes_put_le32(next, __builtin_bswap32(number + 1));
             rc = store_cursor_seek(c, slice_make(next, sizeof(next)), &key, &value);
