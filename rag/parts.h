@@ -7,12 +7,17 @@
 
 #include "server/gateway/gateway_config.h"
 
+#include <stdatomic.h>
+
+#define KNOWN_FIELDS_MAX 4096U
+
 struct rag_parts {
     struct model_router *router;
     struct backlog *backlog;
     struct table_cache *tables;
     struct parser_pool *parsers;
     struct document_progress *ingests;
+    _Atomic uint64_t known_fields[KNOWN_FIELDS_MAX]; /* digests; see known_fields.h */
     /* An engine in the caller's process has none of these. */
     struct source_registry *sources;
     const char *source_roots; /* as in rag/source/source_roots.h */

@@ -65,6 +65,7 @@ struct passage {
     float topic;         /* 0..1: the same for the topic of the conversation */
     float logit;         /* of its best snippet or its whole, by the reranker; NaN: not read */
     bool has_large_metadata;    /* Its metadata is over PASSAGE_METADATA_MAX, and so is left out. */
+    bool has_partial_metadata;  /* The head has the rest, which passage_metadata.h fetches. */
     struct slice snippet;       /* the part of the text that answers best; empty: it was not read */
     struct slice asked_heading; /* It says what was asked (heading_match.h); empty: none does. */
     struct slice quote;         /* of the text, what the question is about; empty: not looked for */
@@ -130,7 +131,9 @@ struct passages_query {
     bool explains;     /* The passages show their signals. */
     bool highlights;   /* The service gives each passage its excerpt. */
     bool is_unlimited; /* The request has named no limit, and gets PASSAGES_MAX for its context. */
-    bool skips_parts;  /* The caller only shows the passages, and needs no `parts`. */
+    bool defers_metadata; /* The caller completes those that it needs (passage_metadata.h). */
+    bool takes_any_field; /* Its filter is another API's, so known_fields.h does not hold. */
+    bool skips_parts;     /* The caller only shows the passages, and needs no `parts`. */
     /* The text may only name a subject. Passages with an `asked_heading` then come first, and next
      * those that define the subject. */
     bool names_subject;

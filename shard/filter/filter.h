@@ -108,10 +108,12 @@ struct filter_point {
 
 /* A filter as a shard understands it: filter_bind.h. One that is not bound is {.filter = f}. */
 struct filter_binding;
+struct filter_join;
 struct filter_bound {
     const struct filter *filter;
     const struct filter_binding *tests; /* by their addresses */
     size_t tests_len;
+    struct filter_join *join; /* filter_join.h; NULL: it needs none */
 };
 
 /* Does the point match? `payload` is its JSON object, or NULL for a point without payload.

@@ -85,6 +85,10 @@ struct op {
      * operation stays unchanged. */
     const struct filter *filter;
     struct slice filter_json; /* the same in the log; empty: none */
+    /* OP_SET_PAYLOAD: {"<point id>": {members}, ..}. Those among the chosen points get these
+     * members too, which win over payloads[0]. Nothing checks them for readers or owners, so no
+     * client may give them. Empty: none, as it must be before CLUSTER_0_7. */
+    struct slice patches;
 };
 
 /* OP_UPSERT and OP_UPDATE_VECTORS, which always have points. */

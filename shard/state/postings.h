@@ -4,6 +4,7 @@
  *     field, 'v', value, block       -> rows of the block with this value
  *     field, 's', trait, block       -> rows of the block with this trait
  *     field, 'o', block, code, row   -> a run of pairs (code, row), ascending
+ *     field, 'h', head, block        -> rows that leave the field to this head (filter_join.h)
  *     field, 'w', file, block        -> rows that count in this word segment (word_index.h)
  *
  * `field` is the number of the payload index, and `block` the row number without its low 16 bits;
@@ -39,6 +40,7 @@ enum posting_kind {
     POSTING_TRAIT = 's',
     POSTING_CODE = 'o',
     POSTING_FILE = 'w',
+    POSTING_HEAD = 'h',
     POSTING_TEXT = 't' /* never stored: a text, whose words go to word segments */
 };
 
@@ -87,6 +89,10 @@ enum shoal_err postings_values(struct postings *p, uint32_t field, struct slice 
                                posting_value_fn *each, void *arg, struct errbuf *why);
 /* Calls `each` for every word segment of a text index. The value is its name, u64 big-endian. */
 enum shoal_err postings_files(struct postings *p, uint32_t field, posting_value_fn *each, void *arg,
+                              struct errbuf *why);
+/* Calls `each` for every block of the rows that leave the field to a head. The value is its UUID.
+ */
+enum shoal_err postings_heads(struct postings *p, uint32_t field, posting_value_fn *each, void *arg,
                               struct errbuf *why);
 /* Adds the rows with a code in low..high. */
 enum shoal_err postings_range(struct postings *p, uint32_t field, uint64_t low, uint64_t high,
