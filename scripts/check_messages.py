@@ -37,8 +37,8 @@ SENT = (
     ("shard_request", "fresh", "terms_rows", ""),
     ("shard_request", "fresh", "words_rows", ""),
     ("shard_request", "fresh", "count_rows", ""),
-    ("shard_request", "flow", "search_rows", "of."),
-    *(("shard_request", "flow", f"{kind}_rows", "")
+    *(("shard_request", member, "search_rows", "of.") for member in ("flow", "sees_hidden")),
+    *(("shard_request", member, f"{kind}_rows", "") for member in ("flow", "sees_hidden")
       for kind in ("fetch", "scroll", "order", "facet", "terms", "words", "count", "write")),
     ("shard_record", "", "record_rows", ""),
     ("shard_facet_value", "", "facet_value_rows", ""),
