@@ -135,7 +135,7 @@ extern const struct limit_algorithm limit_sliding_log;
 
 /* --- holds.c --- */
 
-/* Of LIMIT_CONCURRENT_REQUESTS, which has no other. Bound: quota at any instant. Memory: 16 bytes.
+/* Of the units without a window, and their only one. Bound: quota at any instant. Memory: 16 bytes.
  */
 extern const struct limit_algorithm limit_holds;
 

@@ -218,6 +218,17 @@ enum shoal_err budget_check_money(struct budget *b, uint64_t millionths, struct 
     return SHOAL_OK;
 }
 
+bool budget_counts(const struct budget *b, enum limit_unit unit)
+{
+    for (size_t i = 0; b != NULL && i < b->who->len; i++) {
+        const struct limit_rules *own = b->who->levels[i].rules;
+        if (limit_rules_count(own != NULL ? own : limiter_rules(b->limiter), unit)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 uint64_t budget_left(const struct budget *b, enum limit_unit unit)
 {
     const struct limit_cost nothing = { .amount = { 0 } };

@@ -65,6 +65,8 @@ void budget_forget_refusal(struct budget *b);
 /* Takes nothing. SHOAL_ELIMITED: a rule of money has fewer than so many millionths left. */
 SHOAL_MUST_CHECK enum shoal_err budget_check_money(struct budget *b, uint64_t millionths,
                                                    struct errbuf *why);
+/* Returns whether a rule of the request has the unit. */
+bool budget_counts(const struct budget *b, enum limit_unit unit);
 /* Takes nothing. Returns how much of the unit is left, or UINT64_MAX if no rule limits it. */
 uint64_t budget_left(const struct budget *b, enum limit_unit unit);
 /* What is known exactly. */

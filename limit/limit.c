@@ -105,6 +105,18 @@ enum shoal_err limiter_check(struct limiter *l, const struct limit_who *who,
     return SHOAL_OK;
 }
 
+void limiter_count_refusal(struct limiter *l, const struct limit_level *level,
+                           const struct limit_rule *rule)
+{
+    const struct limit_who cut = who_of(&(struct limit_who){ .len = 1, .levels = { *level } });
+    const struct limit_decision d = {
+        .statuses_len = 1, .statuses = { { .rule = rule, .kind = level->kind, .refused = true } }
+    };
+    if (l->refusals != NULL) {
+        refusals__count(l->refusals, &cut, &d);
+    }
+}
+
 void limiter_settle(struct limiter *l, const struct limit_who *who,
                     struct limit_reservation *reservation, const struct limit_cost *actual,
                     uint64_t now_ns)

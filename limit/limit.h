@@ -48,8 +48,8 @@
 #include <stdint.h>
 
 #define LIMIT_RULES_MAX 16
-#define LIMIT_NAME_MAX 32    /* bytes of a rule's name: letters, digits, '_', '-' */
-#define LIMIT_TENANT_MAX 255 /* bytes of a tenant's name; more of them are ignored */
+#define LIMIT_NAME_MAX 32     /* bytes of a rule's name: letters, digits, '_', '-' */
+#define LIMIT_TENANT_MAX 1023 /* bytes of a level's name; more of them are ignored */
 /* Bounds that keep all sums within 128 bits. */
 #define LIMIT_AMOUNT_MAX (UINT64_C(1) << 40) /* quota and burst, tokens */
 #define LIMIT_WINDOW_S_MAX 86400u
@@ -61,17 +61,18 @@
 #define LIMIT_ASKED_MAX (LIMIT_LEVELS_MAX * LIMIT_RULES_MAX)
 
 /* What is counted. Name in rules' text. */
-#define LIMIT_UNIT_LIST(X)                                                              \
-    X(LIMIT_REQUESTS, "requests")                                                       \
-    X(LIMIT_GENERATED_TOKENS, "generated_tokens")                                       \
-    X(LIMIT_PROMPT_TOKENS, "prompt_tokens")             /* read by language models */   \
-    X(LIMIT_EMBEDDED_TOKENS, "embedded_tokens")         /* read by embedding models */  \
-    X(LIMIT_TOKENS, "tokens")                           /* the three above together */  \
-    X(LIMIT_POINTS_WRITTEN, "points_written")           /* or changed, or deleted */    \
-    X(LIMIT_BYTES_WRITTEN, "bytes_written")             /* of the bodies of requests */ \
-    X(LIMIT_BYTES_READ, "bytes_read")                   /* of the bodies of answers */  \
-    X(LIMIT_CONCURRENT_REQUESTS, "concurrent_requests") /* given back at their end */   \
-    X(LIMIT_MONEY, "money")                             /* in millionths (limit/money.h) */
+#define LIMIT_UNIT_LIST(X)                                                                  \
+    X(LIMIT_REQUESTS, "requests")                                                           \
+    X(LIMIT_GENERATED_TOKENS, "generated_tokens")                                           \
+    X(LIMIT_PROMPT_TOKENS, "prompt_tokens")             /* read by language models */       \
+    X(LIMIT_EMBEDDED_TOKENS, "embedded_tokens")         /* read by embedding models */      \
+    X(LIMIT_TOKENS, "tokens")                           /* the three above together */      \
+    X(LIMIT_POINTS_WRITTEN, "points_written")           /* or changed, or deleted */        \
+    X(LIMIT_BYTES_WRITTEN, "bytes_written")             /* stored, or of the body */        \
+    X(LIMIT_BYTES_READ, "bytes_read")                   /* of the bodies of answers */      \
+    X(LIMIT_CONCURRENT_REQUESTS, "concurrent_requests") /* given back at their end */       \
+    X(LIMIT_MONEY, "money")                             /* in millionths (limit/money.h) */ \
+    X(LIMIT_STORED_BYTES, "stored_bytes") /* No check asks for it; the server measures it. */
 #define LIMIT_UNIT_ENUM(name, text) name,
 enum limit_unit { LIMIT_UNIT_LIST(LIMIT_UNIT_ENUM) LIMIT_UNITS_LEN };
 #undef LIMIT_UNIT_ENUM
@@ -81,11 +82,11 @@ struct limit_algorithm;
 struct limit_rule {
     char name[LIMIT_NAME_MAX + 1];
     enum limit_unit unit;
-    uint64_t quota;                          /* tokens a window, 1..LIMIT_AMOUNT_MAX */
-    uint32_t window_s;                       /* 1..LIMIT_WINDOW_S_MAX; 0: of what is held */
-    uint64_t burst;                          /* tokens at once, 1..LIMIT_AMOUNT_MAX */
-    bool dry_run;                            /* counts and reports, never refuses */
-    bool is_exact;                           /* in a cluster: see limit/lease.h */
+    uint64_t quota;    /* tokens a window, 1..LIMIT_AMOUNT_MAX */
+    uint32_t window_s; /* 1..LIMIT_WINDOW_S_MAX; 0: of what is held */
+    uint64_t burst;    /* tokens at once, 1..LIMIT_AMOUNT_MAX */
+    bool dry_run;      /* counts and reports, never refuses */
+    bool is_exact;     /* in a cluster: see limit/lease.h */
     /* Of a day or a month: how many earlier rules have its unit and period. The enforced ones count
      * as earlier than dry runs. Set by limit_rules_parse. */
     uint8_t ordinal;
@@ -194,7 +195,7 @@ struct limit_decision {
  *     rule  = name "=" unit ":" quota "/" [count] ( "s" | "min" | "h" ) *( "," option )
  *           | name "=" unit ":" quota "/" ( "day" | "month" ) [ ",dry_run" ]
  *                                                  those of the calendar: limit/ledger.h
- *           | name "=concurrent_requests:" quota [ ",dry_run" ]
+ *           | name "=" ( "concurrent_requests" | "stored_bytes" ) ":" quota [ ",dry_run" ]
  *     option = "burst=" tokens                      default: quota
  *            | "algorithm=" name                    default: token_bucket; the others are in
  *                                                   limit/algorithm.h
@@ -212,6 +213,8 @@ SHOAL_MUST_CHECK enum shoal_err limit_rules_parse(struct slice text, struct limi
 enum shoal_err limit_print_rule(const struct limit_rule *rule, struct buf *out);
 /* Returns whether one of the rules equals `rule`. NULL has none. */
 bool limit_rules_have(const struct limit_rules *rules, const struct limit_rule *rule);
+/* Returns whether one of the rules has the unit. NULL has none. */
+bool limit_rules_count(const struct limit_rules *rules, enum limit_unit unit);
 const char *limit_unit_name(enum limit_unit unit);
 const char *limit_kind_name(enum limit_kind kind);
 
@@ -240,6 +243,9 @@ bool limiter_has_rules(const struct limiter *l, const struct limit_who *who);
 SHOAL_MUST_CHECK enum shoal_err limiter_check(struct limiter *l, const struct limit_who *who,
                                               const struct limit_cost *cost, uint64_t now_ns,
                                               struct limit_decision *out);
+/* Adds to the metrics a refusal that was decided elsewhere. */
+void limiter_count_refusal(struct limiter *l, const struct limit_level *level,
+                           const struct limit_rule *rule);
 /* Answers that came from other processes. */
 uint64_t limiter_answers(struct limiter *l);
 /* Waits until more than `seen` answers have come, at most until `until_ns`. */

@@ -74,6 +74,22 @@ static bool in_bounds(uint64_t amount)
     return amount >= 1 && amount <= LIMIT_AMOUNT_MAX;
 }
 
+/* Such a unit is given back, and so has no window. */
+static bool is_held(enum limit_unit unit)
+{
+    return unit == LIMIT_CONCURRENT_REQUESTS || unit == LIMIT_STORED_BYTES;
+}
+
+bool limit_rules_count(const struct limit_rules *rules, enum limit_unit unit)
+{
+    for (size_t i = 0; rules != NULL && i < rules->len; i++) {
+        if (rules->rules[i].unit == unit) {
+            return true;
+        }
+    }
+    return false;
+}
+
 enum shoal_err limit__rule_check(const struct limit_rule *rule, struct errbuf *why)
 {
     if (!is_name(rule->name)) {
@@ -89,14 +105,13 @@ enum shoal_err limit__rule_check(const struct limit_rule *rule, struct errbuf *w
                        "rule \"%s\": quota and burst are from 1 to %" PRIu64 "%s", rule->name,
                        LIMIT_AMOUNT_MAX, rule->unit == LIMIT_MONEY ? " millionths" : "");
     }
-    if (rule->unit == LIMIT_CONCURRENT_REQUESTS) {
+    if (is_held(rule->unit)) {
         return rule->algorithm == &limit_holds && rule->burst == rule->quota
                    ? SHOAL_OK
                    : err_set(
                          why, SHOAL_EVALIDATION,
-                         "rule \"%s\": concurrent_requests are counted as they are; leave burst "
-                         "and algorithm out",
-                         rule->name);
+                         "rule \"%s\": %s are counted as they are; leave burst and algorithm out",
+                         rule->name, limit_unit_name(rule->unit));
     }
     const bool is_month = rule->algorithm == &limit_calendar && rule->window_s == LIMIT_MONTH_S;
     if (rule->window_s < 1 || (rule->window_s > LIMIT_WINDOW_S_MAX && !is_month)) {
@@ -378,7 +393,7 @@ static enum shoal_err take_amounts(struct rules_reader *c, struct limit_rule *ru
         return expected(c, "':' and a number after the unit");
     }
     rule->burst = rule->quota;
-    if (rule->unit == LIMIT_CONCURRENT_REQUESTS) {
+    if (is_held(rule->unit)) {
         rule->algorithm = &limit_holds;
         return SHOAL_OK;
     }

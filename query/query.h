@@ -35,6 +35,7 @@
 struct budget;
 struct limit_cost;
 struct model_trail;
+struct write_meter;
 
 /* What has happened to a request so far. Its threads share it. */
 struct query_stats {
@@ -62,6 +63,7 @@ struct query_context {
      * and of one that takes several steps a later one may see less. */
     struct session *session;
     struct budget *budget; /* who pays for what is done on the way (limit/budget.h); NULL: nobody */
+    struct write_meter *meter; /* counts what writes store (write_meter.h); NULL: nobody does */
     struct limit_cost *used;   /* grows by the tokens that models read and write; NULL: not told */
     struct query_stats *stats; /* NULL: not told */
     const struct zone_set *zones; /* where the tenant's texts may go; NULL: anywhere */

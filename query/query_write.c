@@ -7,6 +7,7 @@
 #include "query/query.h"
 #include "query/query_read.h"
 #include "query/readers.h"
+#include "query/write_meter.h"
 #include "shard/filter/filter.h"
 #include "wire/frame.h"
 
@@ -549,6 +550,30 @@ static enum shoal_err write_with_readers(const struct collection *c,
     return rc == SHOAL_OK ? write_owned(c, ctx, &op, terms, out, why) : rc;
 }
 
+struct admitted_write {
+    const struct collection *collection;
+    const struct query_context *ctx;
+    const struct op *op;
+    struct write_terms terms;
+    struct query_written *out;
+};
+
+static enum shoal_err write_admitted(void *arg, struct errbuf *why)
+{
+    const struct admitted_write *w = arg;
+    return write_with_readers(w->collection, w->ctx, *w->op, w->terms, w->out, why);
+}
+
+static enum shoal_err write_metered(const struct collection *c, const struct query_context *ctx,
+                                    const struct op *op, struct write_terms terms,
+                                    struct query_written *out, struct errbuf *why)
+{
+    struct admitted_write w = { c, ctx, op, terms, out };
+    *out = (struct query_written){ 0 };
+    return ctx->meter != NULL ? ctx->meter->run(ctx->meter, c, ctx, op, write_admitted, &w, why)
+                              : write_admitted(&w, why);
+}
+
 enum shoal_err query_write(const struct collection *c, const struct query_context *ctx,
                            const struct op *op, enum shard_until until, struct query_written *out,
                            struct errbuf *why)
@@ -560,7 +585,7 @@ enum shoal_err query_write(const struct collection *c, const struct query_contex
     if (op->kind == OP_DELETE_VECTORS && schema_find_standby(&c->schema, &active, &standby)) {
         both.spaces |= (op->spaces >> active & 1) << standby;
     }
-    return write_with_readers(c, ctx, both, (struct write_terms){ .until = until }, out, why);
+    return write_metered(c, ctx, &both, (struct write_terms){ .until = until }, out, why);
 }
 
 enum shoal_err query_write_guarded(const struct collection *c, const struct query_context *ctx,
@@ -572,7 +597,7 @@ enum shoal_err query_write_guarded(const struct collection *c, const struct quer
                                        .guards_len = len,
                                        .schema_tag = op->vectors != NULL ? c->schema.version + 1
                                                                          : 0 };
-    return write_with_readers(c, ctx, *op, terms, out, why);
+    return write_metered(c, ctx, op, terms, out, why);
 }
 
 enum shoal_err query_write_schema(const struct collection *c, const struct query_context *ctx,

@@ -70,7 +70,7 @@ static bool has_source(struct call *call, struct slice tenant)
     size_t len = 0;
     struct catalog_record *const *records = catalog_records_list(m, SOURCE_KIND, &len);
     for (size_t i = 0; i < len; i++) {
-        if (tenant.len == 0 || slice_equal(tenant, source_tenant(records[i]))) {
+        if (tenant.len == 0 || slice_is(tenant, source_tenant(records[i]).text)) {
             return true;
         }
     }

@@ -75,7 +75,8 @@ function showSignIn(reason) {
 /** @param {Caller} caller */
 function account({ name, role, subject }) {
   // A JWT without the claim "sub" has this name.
-  const tenant = name === "jwt:api key" ? "Signed in" : name.split("/")[0];
+  const spelt = name === "jwt:api key" ? "Signed in" : name.split("/")[0];
+  const tenant = spelt.replace(/%(25|2F|3A|20)/g, decodeURIComponent);
   const roles = { operator: "Operator", reader: "Read-only key", tenant };
   return h(
     "div.account",

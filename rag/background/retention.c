@@ -14,6 +14,7 @@
 #include "server/directory/vitals.h"
 #include "server/documents/payload.h"
 #include "server/gateway/gateway_config.h"
+#include "server/limits/storage_quota.h"
 #include "server/service/request.h"
 #include "server/service/service.h"
 #include "shard/filter/filter_term.h"
@@ -142,7 +143,7 @@ static enum shoal_err read_object(struct call *call, const struct collection *c,
     *out = (struct retained){ .id = json_string_or(v, "id", ""),
                               .expires_s = json_u64_or(v, "expires_at", 0),
                               .bytes = json_u64_or(v, "bytes", 0),
-                              .purpose = json_string_or(v, "purpose", ""),
+                              .purpose = json_string_or(v, UPLOAD_MEMBER, ""),
                               .document = json_string_or(v, PAYLOAD_DOCUMENT, ""),
                               .payload = v,
                               .collection = c,
@@ -386,6 +387,52 @@ static enum shoal_err make_room(struct call *call, enum retained_kind kind, stru
                    bytes_max);
 }
 
+static void put_owners(struct json_writer *w, const void *caller)
+{
+    const struct caller *c = caller;
+    if (c->owners_len == 1) {
+        json_put_string(w, c->owners[0]);
+        return;
+    }
+    json_begin_array(w);
+    for (size_t i = 0; i < c->owners_len; i++) {
+        json_put_string(w, c->owners[i]);
+    }
+    json_end_array(w);
+}
+
+static enum shoal_err check_owners(struct call *call)
+{
+    const struct caller *c = call->caller;
+    SCOPED(catalog_map_unref) struct catalog_map *m = gateway_map(call->gateway);
+    bool is_gone = c->has_tenant_key && catalog_tenants_find(m, c->tenant) == NULL;
+    for (size_t i = 0; i < c->owners_len; i++) {
+        is_gone = is_gone || owner_was_erased(c, m, c->owners[i]);
+    }
+    return is_gone ? err_set(&call->why, SHOAL_ENOKEY, "the tenant was deleted meanwhile")
+                   : SHOAL_OK;
+}
+
+/* An erasure that begins before the object is written may have passed its place already. */
+static enum shoal_err write_object(struct call *call, enum retained_kind kind,
+                                   const struct retained *object, struct slice payload,
+                                   struct slice content)
+{
+    const struct caller *c = call->caller;
+    SCOPED(storage_hold_release) struct storage_hold hold = { .is_written = true };
+    if (kind == RETAINED_FILE && c->owners_len > 0) {
+        TRY(storage_quotas_admit(call->service->storage, c->owners[c->owners_len - 1],
+                                 payload.len + content.len, call->ctx.deadline_ns, &hold,
+                                 &call->why));
+    }
+    TRY(change(call, object, OP_UPSERT, payload));
+    if (check_owners(call) == SHOAL_OK) {
+        return change(call, object, OP_ATTACH, content);
+    }
+    TRY(retention_delete(call, object));
+    return SHOAL_ENOKEY;
+}
+
 enum shoal_err retention_put(struct call *call, enum retained_kind kind, struct retained *object,
                              struct slice content, const struct retained_link *links)
 {
@@ -394,9 +441,7 @@ enum shoal_err retention_put(struct call *call, enum retained_kind kind, struct 
     const struct catalog_map *m = call_map(call);
     TRY_ALLOC(m);
     TRY(digest_list(call, kind, list));
-    if (call->caller->has_tenant_key && catalog_tenants_find(m, call->caller->tenant) == NULL) {
-        return err_set(&call->why, SHOAL_ENOKEY, "the tenant was deleted meanwhile");
-    }
+    TRY(check_owners(call));
     if (m->nodes_len == 0) {
         return err_set(&call->why, SHOAL_EUNAVAILABLE, "the cluster has no node to keep it");
     }
@@ -409,15 +454,16 @@ enum shoal_err retention_put(struct call *call, enum retained_kind kind, struct 
     TRY(make_room(call, kind, object));
     err_clear(&call->why);
     struct slice payload;
-    TRY(JSON_BUILD_IN(call->arena, &payload, KV("id", object->id), KV("list", list),
-                      KV("expires_at", object->expires_s), KV("bytes", object->bytes),
-                      KV("blocks", slice_decimal(blocks_of(object->bytes), digits)),
-                      KV_IF(service_payer(call).len > 0, KV(TENANT_MEMBER, service_payer(call))),
-                      KV_IF(kind == RETAINED_FILE, KV("purpose", object->purpose)),
-                      KV_IF(kind == RETAINED_FILE, KV(PAYLOAD_DOCUMENT, object->document)),
-                      KV_BY(NULL, put_links, links)));
-    TRY(change(call, object, OP_UPSERT, payload));
-    return change(call, object, OP_ATTACH, content);
+    TRY(JSON_BUILD_IN(
+        call->arena, &payload, KV("id", object->id), KV("list", list),
+        KV("expires_at", object->expires_s), KV("bytes", object->bytes),
+        KV("blocks", slice_decimal(blocks_of(object->bytes), digits)),
+        KV_IF(call->caller->owners_len > 0, KV_BY(TENANT_MEMBER, put_owners, call->caller)),
+        KV_IF(object->quoted.len > 0, KV_RAW(QUOTED_TENANTS_MEMBER, object->quoted)),
+        KV_IF(kind == RETAINED_FILE, KV(UPLOAD_MEMBER, object->purpose)),
+        KV_IF(kind == RETAINED_FILE, KV(PAYLOAD_DOCUMENT, object->document)),
+        KV_BY(NULL, put_links, links)));
+    return write_object(call, kind, object, payload, content);
 }
 
 enum shoal_err retention_forget(struct call *call, struct slice internal,

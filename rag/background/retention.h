@@ -4,8 +4,9 @@
  * attachment. There is one such collection for each set of zones, made at its first use. So
  * replicas, backups and the erasure of a tenant need no code of their own.
  *
- *     payload: {"id", "list" (a digest of its kind and owner), "tenant"?, "expires_at", "bytes",
- *               "blocks", "purpose"?, "document"?, and a link for each collection with its text}
+ *     payload: {"id", "list" (a digest of its kind and owner), "expires_at", "bytes", "blocks",
+ *               "tenant"? (the caller's owners: one name or a list), "quoted_tenants"?, "purpose"?,
+ *               "document"?, and a link for each collection with its text}
  *
  * These collections have `has_readers` from the start. One of such a name without it is somebody
  * else's.
@@ -18,15 +19,15 @@
 
 #include "base/job.h"
 #include "rag/ingest/documents_prepare.h"
+#include "server/auth/owners.h"
 #include "server/service/call.h"
 
 /* An object must fit into one entry of a shard's log. */
 #define RETAINED_BYTES_MAX (31U << 20)
 /* An id ends in so many hex digits, which sort by the time when it was made. */
-#define RETAINED_ID_DIGITS 32
+#define RETAINED_ID_DIGITS STORE_ID_DIGITS
 #define RETAINED_LINK_PREFIX "link_"
 #define RETENTION_DAY_S UINT64_C(86400)
-#define STORE_PREFIX "vs_"
 /* These members of a collection's metadata say when its vector store expires. */
 #define STORE_DAYS_MEMBER "openai_expires_after_days"
 #define STORE_ACTIVE_MEMBER "openai_last_active_at"
@@ -59,6 +60,7 @@ struct retained {
     uint64_t created_s, expires_s, bytes;
     struct slice purpose;  /* of a file */
     struct slice document; /* A file has this id in vector stores: its own, "/" and its name. */
+    struct slice quoted;   /* A response has read documents of these tenants: a JSON array. */
     /* The functions below set these. */
     struct json_value payload;
     const struct collection *collection;
@@ -74,7 +76,8 @@ SHOAL_MUST_CHECK enum shoal_err retention_new_id(struct call *call, const char *
 uint64_t retention_id_time_s(struct slice id);
 
 /* Keeps an object for the caller, within call->ctx.zones. A response displaces the caller's oldest
- * ones. SHOAL_EVALIDATION: it is too large, or there is no room for a file. */
+ * ones. SHOAL_EVALIDATION: it is too large, or there is no room for a file. SHOAL_ELIMITED: a file
+ * exceeds the tenant's stored_bytes. SHOAL_ENOKEY: the tenant was erased meanwhile. */
 SHOAL_MUST_CHECK enum shoal_err retention_put(struct call *call, enum retained_kind kind,
                                               struct retained *object, struct slice content,
                                               const struct retained_link *links);

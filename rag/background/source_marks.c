@@ -77,7 +77,7 @@ static const struct catalog_record *find_source(const struct mark_batch *b, stru
     struct catalog_record *const *records = source_records(b->map, b->collection->name, &len);
     for (size_t i = 0; i < len; i++) {
         if (collection_owner(b->collection).len > 0 &&
-            (b->tenant.data == NULL || !slice_equal(b->tenant, source_tenant(records[i])))) {
+            (b->tenant.data == NULL || !slice_is(b->tenant, source_tenant(records[i]).text))) {
             continue;
         }
         const struct slice name = slice_from_str(strchr(records[i]->name, '/') + 1);

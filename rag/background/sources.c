@@ -404,7 +404,7 @@ enum shoal_err sources_delete_all(struct call *call, struct slice collection, st
     for (size_t i = 0; i < len; i++) {
         const char *key = records[i]->name;
         const bool is_meant = slice_equal(collection, slice_make(key, strcspn(key, "/"))) ||
-                              (tenant.len > 0 && slice_equal(tenant, source_tenant(records[i])));
+                              (tenant.len > 0 && slice_is(tenant, source_tenant(records[i]).text));
         const enum shoal_err rc = is_meant ? sources_delete(call, key) : SHOAL_OK;
         if (rc != SHOAL_OK && rc != SHOAL_ENOTFOUND) {
             return rc;

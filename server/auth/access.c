@@ -32,8 +32,8 @@ void access_draw(const struct rand_source *rand, const char *tenant, struct acce
         draw_hex(rand, key->id, ACCESS_ID_LEN);
     }
     draw_hex(rand, secret, ACCESS_SECRET_LEN);
-    const int len = snprintf(text, ACCESS_TEXT_MAX, "%s%s_%s_%s", ACCESS_PREFIX, tenant, key->id,
-                             secret);
+    const int len = snprintf(text, ACCESS_TEXT_MAX, "%s%s_%s_%s", ACCESS_PREFIX,
+                             tenant_label(slice_from_str(tenant)).text, key->id, secret);
     assert(len > 0 && (size_t)len < ACCESS_TEXT_MAX);
     digest_of(text, (size_t)len, key->sum);
 }
@@ -62,10 +62,13 @@ enum shoal_err access_find(const struct catalog_map *m, struct slice text, uint6
 {
     static const struct access_key nobody = { .sum = "" };
     char sum[DIGEST_HEX_LEN + 1];
-    struct slice name = { 0 };
+    struct slice label = { 0 };
     struct slice id = { 0 };
     *out = (struct access_found){ .tenant = NULL };
-    const struct catalog_tenant *t = split(text, &name, &id) ? catalog_tenants_find(m, name) : NULL;
+    const struct catalog_tenant *t = split(text, &label, &id)
+                                         ? catalog_tenants_find(
+                                               m, slice_from_str(tenant_of_label(label).text))
+                                         : NULL;
     const struct access_key *k = t == NULL ? NULL : catalog_tenant_key(t, id);
     const struct access_key *compared = k == NULL ? &nobody : k; /* so that it takes as long */
     digest_of(text.data, text.len, sum);

@@ -2,7 +2,7 @@
  *
  *     shoal_ada_3f9a1c2b_<64 hex digits>
  *
- * The tenant's name and the key's id are there to find the record by; the 256 random bits behind
+ * The tenant's label and the key's id are there to find the record by; the 256 random bits behind
  * them prove it. The catalog has the SHA-256 sum of the whole text, and sums are compared in a time
  * that does not depend on them.
  *
@@ -16,7 +16,7 @@
 #define ACCESS_PREFIX "shoal_"
 #define ACCESS_SECRET_LEN 64
 #define ACCESS_TEXT_MAX \
-    (sizeof(ACCESS_PREFIX) + CATALOG_TENANT_MAX + 1 + ACCESS_ID_LEN + 1 + ACCESS_SECRET_LEN)
+    (sizeof(ACCESS_PREFIX) + TENANT_SPELLING_MAX + 1 + ACCESS_ID_LEN + 1 + ACCESS_SECRET_LEN)
 
 /* Whether the text looks like one: then it is nothing else. */
 bool access_is_key(struct slice text);

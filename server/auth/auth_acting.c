@@ -60,7 +60,7 @@ static enum shoal_err read_user(struct slice names, struct arena *arena, struct 
             return err_set(why, SHOAL_EINVAL, "a name must have 1 to %zu bytes", max);
         }
     }
-    return u->tenant.len == 0 ? SHOAL_OK : catalog_tenant_check_name(u->tenant, why);
+    return u->tenant.len == 0 ? SHOAL_OK : tenant_name_check(u->tenant, why);
 }
 
 /* A key that obeys readers cannot lend a name that it does not have. */
@@ -121,8 +121,8 @@ static enum shoal_err narrow_grants(const struct caller *key, struct slice tenan
     return SHOAL_OK;
 }
 
-/* The zones of both hold. Only the operator, who could make the tenant's keys, spends its budget.
- */
+/* The tenant owns what is stored, and the zones of both hold. Only the operator, who could make the
+ * tenant's keys, spends its budget. */
 static enum shoal_err join_tenant(const struct auth_request *request, const struct caller *key,
                                   struct slice name, struct caller *out)
 {
@@ -135,8 +135,12 @@ static enum shoal_err join_tenant(const struct auth_request *request, const stru
         *zones = zone_set_intersect(key->zones, tenant.zones);
         out->zones = zones;
     }
+    out->owners = tenant.owners;
+    out->owners_len = tenant.owners_len;
+    out->who.epoch = tenant.who.epoch;
     if (key->kind == CALLER_OPERATOR) {
         out->tenant = tenant.tenant;
+        out->account = tenant.account;
         out->who = tenant.who;
         out->flow = tenant.flow;
     }
@@ -149,7 +153,7 @@ static enum shoal_err name_user(const struct caller *key, const struct acted_use
 {
     struct buf text = buf_make(arena->max);
     (void)buf_append_slice(&text, key->acts_for);
-    (void)buf_append_slice(&text, u->tenant);
+    (void)buf_append_str(&text, tenant_account(u->tenant).text);
     (void)buf_append_char(&text, '/');
     percent_encode(&text, u->name);
     for (size_t i = 0; u->name.len == 0 && i < u->groups_len; i++) {

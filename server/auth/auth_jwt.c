@@ -7,12 +7,14 @@
  *     "readers"       ["user:NAME", "group:NAME", ..]: who the caller is (query/readers.h). The
  *                     token then needs "access", and a "payload" or "filter" to reach any tenant
  *     "value_exists"  {"collection", "matches": [{"key", "value"}]}: see caller_confirm
- *     "sub"           the tenant whose budget it uses */
+ *     "sub"           the tenant whose budget it uses
+ *     "iat"           when it was issued, which counts after the erasure of an owner (owners.h) */
 #include "base/json/json_body.h"
 #include "base/json/json_literal.h"
 #include "query/readers.h"
 #include "server/auth/auth_method.h"
 #include "server/auth/jwt.h"
+#include "server/auth/owners.h"
 #include "shard/field/json_path.h"
 
 #include <stdio.h>
@@ -26,7 +28,8 @@ struct claim_reader {
     struct arena *arena;
     struct caller *out;
     struct errbuf *why;
-    bool has_readers; /* The claim is there, in whatever form. */
+    struct slice *owners; /* the caller's, with room for those of its grants */
+    bool has_readers;     /* The claim is there, in whatever form. */
 };
 
 static enum shoal_err refuse(struct errbuf *why, const char *claim)
@@ -164,6 +167,10 @@ static enum shoal_err read_grant(struct claim_reader *r, struct json_value v,
     if (is_confined && !are_members(payload)) {
         return refuse(r->why, "access.payload");
     }
+    if (is_confined && get_text(payload, TENANT_MEMBER, &name) &&
+        (r->out->owners_len == 0 || !slice_equal(name, r->owners[r->out->owners_len - 1]))) {
+        r->owners[r->out->owners_len++] = auth__copy(r->arena, name, &ok);
+    }
     out->own = keep_object(r->arena, put_owner, v, &ok);
     out->filter = keep_object(r->arena, put_conditions, v, &ok);
     out->without_tenant = r->has_readers && out->own.len == 0 && out->filter.len == 0;
@@ -177,7 +184,11 @@ static enum shoal_err read_grants(struct claim_reader *r, struct json_value list
         return refuse(r->why, "access");
     }
     struct caller_grant *grants = arena_array(r->arena, json_len(list) + 1, sizeof(*grants));
+    r->owners = arena_array(r->arena, json_len(list) + 1, sizeof(*r->owners));
     TRY_ALLOC(grants);
+    TRY_ALLOC(r->owners);
+    r->owners[0] = r->out->tenant; /* It counts if the token has a "sub". */
+    r->out->owners = r->owners;
     for (struct json_iter it = json_iter(list); json_next(&it, NULL, &v);) {
         TRY(read_grant(r, v, &grants[r->out->grants_len]));
         r->out->grants_len++;
@@ -310,11 +321,15 @@ static enum shoal_err read_claims(const struct auth_request *request, struct jso
     bool ok = true;
     *out = (struct caller){ .kind = CALLER_OPERATOR };
     const bool is_named = get_text(claims, "sub", &sub);
-    sub.len = sub.len < LIMIT_TENANT_MAX ? sub.len : LIMIT_TENANT_MAX;
-    (void)snprintf(out->name, sizeof(out->name), "jwt:%.*s", (int)sub.len, sub.data);
-    caller_set_tenant(out, request, sub, &ok);
+    if (sub.len > TENANT_NAME_MAX) {
+        return err_set(why, SHOAL_ENOKEY, "the JWT's \"sub\" has more than %d bytes",
+                       TENANT_NAME_MAX);
+    }
+    (is_named ? caller_set_tenant : auth__set_budget)(out, request, sub, &ok);
+    (void)snprintf(out->name, sizeof(out->name), "jwt:%s", ok ? out->account.data : "");
     TRY(ok ? read_access(&r, claims) : SHOAL_ENOMEM);
     TRY(read_person(&r, claims));
+    TRY(owners_check_token(out, request->map, claims, why));
     if (!is_named && out->kind != CALLER_TENANT) {
         out->flow = 0; /* It shares the operator's queue. */
     }

@@ -43,6 +43,21 @@ static const struct zone_set *zones_of(const struct catalog_tenant *t,
     return both;
 }
 
+static void set_account(struct caller *c, const struct auth_request *request, struct slice account,
+                        const struct catalog_tenant *t, bool *ok)
+{
+    auth__add_limits(c, request->arena, LIMIT_TENANT, account, t == NULL ? NULL : t->rules, ok);
+    c->who.epoch = request->map->epoch;
+    c->tenant = c->account = c->who.levels[c->who.len - 1].name;
+    c->flow = flow_make(hash64(account.data, account.len), t == NULL ? 1 : t->weight);
+}
+
+void auth__set_budget(struct caller *c, const struct auth_request *request, struct slice name,
+                      bool *ok)
+{
+    set_account(c, request, name, NULL, ok);
+}
+
 void caller_set_tenant(struct caller *c, const struct auth_request *request, struct slice name,
                        bool *ok)
 {
@@ -53,12 +68,19 @@ void caller_set_tenant(struct caller *c, const struct auth_request *request, str
         parent = catalog_tenants_find(request->map, slice_from_str(t->parent));
     }
     if (parent != NULL && parent->rules != NULL) { /* A parent without rules limits nobody. */
-        auth__add_limits(c, arena, LIMIT_ORGANISATION, slice_from_str(parent->name), parent->rules,
-                         ok);
+        auth__add_limits(c, arena, LIMIT_ORGANISATION,
+                         slice_from_str(tenant_account(slice_from_str(parent->name)).text),
+                         parent->rules, ok);
     }
-    auth__add_limits(c, arena, LIMIT_TENANT, name, t == NULL ? NULL : t->rules, ok);
-    c->who.epoch = request->map->epoch;
-    c->tenant = c->who.levels[c->who.len - 1].name;
+    set_account(c, request, slice_from_str(tenant_account(name).text), t, ok);
+    c->tenant = auth__copy(arena, name, ok);
     c->zones = zones_of(t, parent, arena, ok);
-    c->flow = flow_make(hash64(name.data, name.len), t == NULL ? 1 : t->weight);
+    struct slice *owner = arena_alloc(arena, sizeof(*owner));
+    if (owner == NULL) {
+        *ok = false;
+        return;
+    }
+    *owner = c->tenant;
+    c->owners = owner;
+    c->owners_len = 1;
 }

@@ -44,8 +44,12 @@ struct slice auth__copy(struct arena *arena, struct slice text, bool *ok);
 void auth__add_limits(struct caller *c, struct arena *arena, enum limit_kind kind,
                       struct slice name, const struct limit_rules *rules, bool *ok);
 /* Gives the caller the name, the fair queue and the limits of a tenant and of its organisation. The
- * catalog need not know the tenant. */
+ * catalog need not know the tenant, whose name has at most TENANT_NAME_MAX bytes. It becomes the
+ * caller's owner. */
 void caller_set_tenant(struct caller *c, const struct auth_request *request, struct slice name,
                        bool *ok);
+/* The same for a budget that is no tenant's, under a name with a space or a colon. */
+void auth__set_budget(struct caller *c, const struct auth_request *request, struct slice name,
+                      bool *ok);
 
 #endif

@@ -16,12 +16,13 @@
 #include "server/auth/auth_method.h"
 #include "server/auth/internal_collection.h"
 #include "server/auth/oidc.h"
+#include "server/auth/owners.h"
 
 #include <stdio.h>
 
 /* "TENANT/user:NAME" is never cut, so two people never share a budget or a name in the logs. */
 #define USER_BYTES_MAX 180
-_Static_assert(CATALOG_TENANT_MAX + sizeof("/" READERS_USER) + USER_BYTES_MAX <= LIMIT_TENANT_MAX,
+_Static_assert(TENANT_SPELLING_MAX + sizeof("/" READERS_USER) + USER_BYTES_MAX <= LIMIT_TENANT_MAX,
                "a person's name fits");
 
 struct claim_mapper {
@@ -208,13 +209,13 @@ static bool is_operator(const struct claim_mapper *m, const struct oidc_rules *r
 static enum shoal_err map_tenant(const struct claim_mapper *m, struct slice *tenant,
                                  struct slice *own)
 {
-    TRY(get_name(m, m->config->tenant_claim, CATALOG_TENANT_MAX, tenant));
+    TRY(get_name(m, m->config->tenant_claim, TENANT_NAME_MAX, tenant));
     if (catalog_tenants_find(m->request->map, *tenant) == NULL) {
         return err_set(m->why, SHOAL_EDENIED, "the token's tenant `%.*s` does not exist here",
                        (int)tenant->len, tenant->data);
     }
-    (void)snprintf(m->out->name, sizeof(m->out->name), "%.*s/" READERS_USER "%.*s",
-                   (int)tenant->len, tenant->data, (int)m->out->subject.len, m->out->subject.data);
+    (void)snprintf(m->out->name, sizeof(m->out->name), "%s/" READERS_USER "%.*s",
+                   tenant_account(*tenant).text, (int)m->out->subject.len, m->out->subject.data);
     *own = caller_tenant_members(*tenant, m->request->arena);
     return own->len > 0 ? SHOAL_OK : SHOAL_ENOMEM;
 }
@@ -223,11 +224,11 @@ static enum shoal_err map_tenant(const struct claim_mapper *m, struct slice *ten
 static const char *private_pattern(const struct claim_mapper *m, struct slice tenant)
 {
     char digest[DIGEST_HEX_LEN + 1];
-    char pattern[CATALOG_NAME_MAX];
-    const bool has_tenant = m->config->tenant_claim != NULL;
+    char pattern[2 * sizeof(struct tenant_text)];
     digest_of(m->out->name, strlen(m->out->name), digest);
-    (void)snprintf(pattern, sizeof(pattern), PRIVATE_STORE "%.*s%s%.32s~*",
-                   has_tenant ? (int)tenant.len : 0, tenant.data, has_tenant ? "~" : "", digest);
+    (void)snprintf(pattern, sizeof(pattern), PRIVATE_STORE "%s%.*s~*",
+                   m->config->tenant_claim != NULL ? owner_store_label(tenant).text : "",
+                   STORE_ID_DIGITS, digest);
     return arena_strndup(m->request->arena, pattern, strlen(pattern));
 }
 
@@ -267,17 +268,18 @@ static enum shoal_err map_claims(const struct claim_mapper *m)
 {
     const struct oidc_rules *rules = oidc_rules_of(m->request->keys->oidc);
     TRY(map_person(m));
-    /* A person without a tenant has the budget and the queue of one. No real one has that name. */
+    /* A person without a tenant has the budget and the queue of one. No account has a colon. */
     struct slice tenant = slice_from_str(m->out->name);
     m->out->kind = is_operator(m, rules) ? CALLER_OPERATOR : CALLER_TENANT;
     TRY(m->out->kind == CALLER_TENANT ? map_grants(m, rules, &tenant) : SHOAL_OK);
     bool ok = true;
-    caller_set_tenant(m->out, m->request, tenant, &ok);
+    const bool has_tenant = m->out->kind == CALLER_TENANT && m->config->tenant_claim != NULL;
+    (has_tenant ? caller_set_tenant : auth__set_budget)(m->out, m->request, tenant, &ok);
     if (m->config->limits.len > 0) {
         auth__add_limits(m->out, m->request->arena, LIMIT_KEY, slice_from_str(m->out->name),
                          &m->config->limits, &ok);
     }
-    return ok ? SHOAL_OK : SHOAL_ENOMEM;
+    return ok ? owners_check_token(m->out, m->request->map, m->claims, m->why) : SHOAL_ENOMEM;
 }
 
 static enum shoal_err admit(const struct claim_mapper *m, const struct jwt *token,

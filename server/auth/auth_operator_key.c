@@ -6,10 +6,11 @@
 
 #include <stdio.h>
 
-/* No real tenant can have the name `tenant` (catalog_tenant_check_name). */
 static void become(struct caller *out, enum caller_kind kind, struct slice tenant, const char *name)
 {
-    *out = (struct caller){ .kind = kind, .tenant = tenant, .who = limit_who_tenant(tenant) };
+    *out = (struct caller){
+        .kind = kind, .tenant = tenant, .account = tenant, .who = limit_who_tenant(tenant)
+    };
     (void)snprintf(out->name, sizeof(out->name), "%s", name);
 }
 

@@ -35,7 +35,8 @@ static enum shoal_err identify(const struct auth_request *request, struct caller
     TRY(access_find(request->map, request->credential, request->now_s, &found, why));
     const struct access_key *k = found.key;
     *out = (struct caller){ .kind = CALLER_TENANT, .has_tenant_key = true };
-    (void)snprintf(out->name, sizeof(out->name), "%s/%s", found.tenant->name, k->id);
+    (void)snprintf(out->name, sizeof(out->name), "%s",
+                   tenant_key_account(found.tenant->name, k->id).text);
     grant_patterns(found.tenant, k, request->arena, out, &ok);
     caller_set_tenant(out, request, slice_from_str(found.tenant->name), &ok);
     if (k->rules != NULL) {

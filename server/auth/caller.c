@@ -52,7 +52,7 @@ const struct caller *caller_backend(const struct caller *c)
 
 const struct caller *caller_payer(const struct caller *c)
 {
-    return slice_equal(c->tenant, caller_backend(c)->tenant) ? caller_backend(c) : c;
+    return slice_equal(c->account, caller_backend(c)->account) ? caller_backend(c) : c;
 }
 
 static bool add_reader(struct slice prefix, struct slice name, struct arena *arena,

@@ -52,8 +52,8 @@ struct operator_keys {
     struct oidc *oidc;     /* NULL: no issuer's tokens are taken */
 };
 
-/* It holds a tenant's name, '/' and the key's id, or a person's mail address. */
-#define CALLER_NAME_MAX 255
+/* It holds a tenant's account, '/' and the key's id, or a person's mail address. */
+#define CALLER_NAME_MAX LIMIT_TENANT_MAX
 #define CALLER_GROUPS_MAX 1000
 
 /* What a tenant may do in some collections. */
@@ -71,9 +71,12 @@ struct caller_grant {
 
 struct caller {
     enum caller_kind kind;
-    struct slice tenant;            /* whose budget and operations these are; never a key's text */
-    char name[CALLER_NAME_MAX + 1]; /* for logs: "ada/3f9a1c2b" */
-    bool has_tenant_key;            /* It was made from a key of the catalog. */
+    struct slice tenant;        /* whose budget and operations these are; never a key's text */
+    struct slice account;       /* the same in limits and costs (catalog/tenant_name.h) */
+    const struct slice *owners; /* the tenants whose data it stores (owners.h) */
+    size_t owners_len;
+    char name[CALLER_NAME_MAX + 1];    /* for logs: "ada/3f9a1c2b" */
+    bool has_tenant_key;               /* It was made from a key of the catalog. */
     const struct caller_grant *grants; /* of a tenant; the first that fits counts */
     size_t grants_len;
     struct slice subject;        /* the person; empty: none is known */

@@ -18,7 +18,13 @@ static inline bool collection_is_internal(struct slice name)
     return name.len >= len && memcmp(name.data, INTERNAL_COLLECTION, len) == 0;
 }
 
-/* "TENANT~", if the owner has one, and a digest of the owner's name follow. */
+/* A stored response goes with each tenant whose documents it has read. It lists them here, as
+ * owner_store_label names them. */
+#define QUOTED_TENANTS_MEMBER "quoted_tenants"
+/* Of the points there, uploads alone have this member. */
+#define UPLOAD_MEMBER "purpose"
+
+/* "LABEL~", if the person has a tenant (owners.h), and a digest of the person's name follow. */
 #define PRIVATE_STORE "vs_private:"
 
 static inline bool collection_is_private(struct slice name)

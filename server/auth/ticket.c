@@ -31,7 +31,7 @@ enum shoal_err ticket_make(struct slice key, const struct caller *payer, struct 
     (void)buf_append(&text, signature, SIGNATURE_LEN);
     json_writer_init(&w, &text);
     json_begin_object(&w);
-    json_member_string(&w, "budget", payer->tenant);
+    json_member_string(&w, "budget", payer->account);
     if (payer->kind == CALLER_TENANT) {
         json_member_str(&w, "key", payer->has_tenant_key ? strrchr(payer->name, '/') + 1 : "");
     }
@@ -61,7 +61,8 @@ static void add_key_limits(const struct auth_request *request, struct slice id,
     const struct catalog_tenant *t = catalog_tenants_find(request->map, payer->tenant);
     const struct access_key *k = t == NULL ? NULL : catalog_tenant_key(t, id);
     if (k != NULL && k->rules != NULL) {
-        (void)snprintf(payer->name, sizeof(payer->name), "%s/%s", t->name, k->id);
+        (void)snprintf(payer->name, sizeof(payer->name), "%s",
+                       tenant_key_account(t->name, k->id).text);
         auth__add_limits(payer, request->arena, LIMIT_KEY, slice_from_str(payer->name), k->rules,
                          ok);
     }
@@ -88,7 +89,13 @@ enum shoal_err ticket_read(struct slice key, struct slice ticket, const struct c
     *owner = auth__copy(arena, json_string_or(json_root(doc), "owner", ""), &ok);
     const bool is_tenant = json_get_string(json_root(doc), "key", &id);
     *payer = (struct caller){ .kind = is_tenant ? CALLER_TENANT : CALLER_OPERATOR };
-    caller_set_tenant(payer, &request, json_string_or(json_root(doc), "budget", ""), &ok);
+    const struct slice account = json_string_or(json_root(doc), "budget", "");
+    const struct tenant_text tenant = tenant_of_account(account);
+    if (tenant.text[0] != '\0') {
+        caller_set_tenant(payer, &request, slice_from_str(tenant.text), &ok);
+    } else {
+        auth__set_budget(payer, &request, account, &ok);
+    }
     add_key_limits(&request, id, payer, &ok);
     json_free(doc);
     return ok ? SHOAL_OK : SHOAL_ENOMEM;

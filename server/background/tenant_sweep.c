@@ -1,11 +1,13 @@
 #include "server/background/tenant_sweep.h"
 
 #include "base/scope.h"
+#include "server/auth/internal_collection.h"
+#include "server/auth/owners.h"
 #include "server/backup/backups.h"
 #include "server/gateway/gateway_fence.h"
 #include "server/gateway/gateway_sleep.h"
 #include "server/service/service.h"
-#include "shard/filter/filter.h"
+#include "shard/filter/filter_term.h"
 
 /* A collection that does not answer takes only so much of the time that all of them have. */
 #define ANSWER_WAIT_NS UINT64_C(20000000000)
@@ -33,18 +35,35 @@ static enum shoal_err choose_all_keys(const struct collection *c, struct arena *
     return collection_choose(c, &keys, arena, out, why);
 }
 
+static enum shoal_err choose_points(const struct collection *c, struct slice tenant,
+                                    struct arena *arena, const struct filter **out,
+                                    struct errbuf *why)
+{
+    if (owner_has_store(tenant, c->name)) {
+        return filter_parse_text(SLICE_LIT("{}"), arena, out, why);
+    }
+    const struct tenant_text quoted = owner_store_label(tenant);
+    const char *label = arena_strndup(arena, quoted.text, strlen(quoted.text));
+    TRY_ALLOC(label);
+    TRY(filter_build(WHERE_IS(TENANT_MEMBER, tenant), arena, out));
+    return collection_is_internal(slice_from_str(c->name))
+               ? filter_build(
+                     WHERE_ANY(WHERE(*out), WHERE_IS(QUOTED_TENANTS_MEMBER, slice_from_str(label))),
+                     arena, out)
+               : SHOAL_OK;
+}
+
 static enum shoal_err sweep_points(const struct collection *c, const struct query_context *ctx,
                                    struct slice tenant, enum sweep_action action, uint64_t *points,
                                    struct errbuf *why)
 {
-    const struct scalar value = { .kind = SCALAR_TEXT, .text = tenant };
     struct op op = { .kind = OP_DELETE };
     struct query_context counting = *ctx;
     struct query_written written;
     uint64_t count = 0;
     const uint64_t soon_ns = clock_mono_ns(ctx->clock) + ANSWER_WAIT_NS;
     counting.deadline_ns = soon_ns < ctx->deadline_ns ? soon_ns : ctx->deadline_ns;
-    TRY(filter_has_value(SLICE_LIT(TENANT_MEMBER), &value, 1, false, ctx->arena, &op.filter, why));
+    TRY(choose_points(c, tenant, ctx->arena, &op.filter, why));
     TRY(query_count(c, &counting, op.filter, &count, why));
     if (action == SWEEP_COUNT || count == 0) {
         *points += count;

@@ -1,4 +1,5 @@
-/* Tenant sweep: counts or deletes the points of one tenant in all collections.
+/* Tenant sweep: counts or deletes the points of one tenant in all collections. All points of
+ * its vector stores are the tenant's (server/auth/owners.h).
  *
  * A sleeping collection is woken, and goes back to sleep before the next one is visited. A
  * collection that fails does not stop the others.

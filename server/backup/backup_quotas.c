@@ -37,15 +37,15 @@ static void walk_rules(const struct quota_walk *w, enum limit_kind kind, const c
 /* Visits each rule of a day or a month that a tenant or a key has. */
 static void walk_quotas(const struct backups_config *config, const struct quota_walk *w)
 {
-    char key[CATALOG_TENANT_MAX + 1 + ACCESS_ID_LEN + 1];
     const struct limiter *limiter = gateway_limiter(config->gateway);
     const struct limit_rules *fallback = limiter == NULL ? NULL : limiter_rules(limiter);
     for (size_t i = 0; i < w->map->tenants_len; i++) {
         const struct catalog_tenant *t = w->map->tenants[i];
-        walk_rules(w, LIMIT_TENANT, t->name, t->rules != NULL ? t->rules : fallback);
+        walk_rules(w, LIMIT_TENANT, tenant_account(slice_from_str(t->name)).text,
+                   t->rules != NULL ? t->rules : fallback);
         for (size_t k = 0; k < t->keys_len; k++) {
-            (void)snprintf(key, sizeof(key), "%s/%s", t->name, t->keys[k].id);
-            walk_rules(w, LIMIT_KEY, key, t->keys[k].rules);
+            walk_rules(w, LIMIT_KEY, tenant_key_account(t->name, t->keys[k].id).text,
+                       t->keys[k].rules);
         }
     }
 }
@@ -85,7 +85,7 @@ static enum shoal_err list_budgets(const struct backups_config *config, const st
     const uint64_t now_s = directory_time_s(config->directory, TIME_OF_QUOTAS);
     add_costs(entries, m, "", now_s);
     for (size_t i = 0; i < m->tenants_len; i++) {
-        add_costs(entries, m, m->tenants[i]->name, now_s);
+        add_costs(entries, m, tenant_account(slice_from_str(m->tenants[i]->name)).text, now_s);
     }
     walk_quotas(config, &(struct quota_walk){ m, now_s, add_budgets, entries });
     return entries->failed;

@@ -5,6 +5,7 @@
 #include "base/mem.h"
 #include "base/order.h"
 #include "server/catalog/catalog_apply.h"
+#include "server/catalog/cluster_version.h"
 #include "server/catalog/tenant_record.h"
 
 #include <assert.h>
@@ -80,20 +81,6 @@ void catalog_tenants_release(struct catalog_map *m)
 
 /* --- commands --------------------------------------------------------------------------------- */
 
-enum shoal_err catalog_tenant_check_name(struct slice name, struct errbuf *why)
-{
-    bool fits = name.len > 0 && name.len <= CATALOG_TENANT_MAX;
-    for (size_t i = 0; i < name.len && fits; i++) {
-        const char c = name.data[i];
-        fits = (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') ||
-               c == '.' || c == '_' || c == '-';
-    }
-    return fits ? SHOAL_OK
-                : err_set(why, SHOAL_EVALIDATION,
-                          "tenant name: must be 1 to %d letters, digits, '.', '_' or '-'",
-                          CATALOG_TENANT_MAX);
-}
-
 enum shoal_err catalog_command_tenant(struct buf *out, const struct catalog_tenant *t)
 {
     SCOPED(buf_release) struct buf text = buf_make(out->max);
@@ -111,7 +98,7 @@ enum shoal_err catalog_command_drop_tenant(struct buf *out, struct slice name)
 enum shoal_err catalog_tenants_refuse(struct errbuf *why, struct slice name)
 {
     return err_set(why, SHOAL_ENOTFOUND, "there is no tenant \"%.*s\"",
-                   (int)(name.len < CATALOG_TENANT_MAX ? name.len : CATALOG_TENANT_MAX),
+                   (int)(name.len < TENANT_NAME_MAX ? name.len : TENANT_NAME_MAX),
                    name.data == NULL ? "" : name.data);
 }
 
@@ -148,6 +135,10 @@ static enum shoal_err check(const struct catalog_map *m, const struct catalog_te
                             uint64_t was, struct errbuf *why)
 {
     const struct catalog_tenant *old = catalog_tenants_find(m, slice_from_str(t->name));
+    if (m->cluster_version < CLUSTER_0_7 && !tenant_name_is_plain(slice_from_str(t->name))) {
+        return err_set(why, SHOAL_EVALIDATION,
+                       "a tenant of this name needs release 0.7 at all processes");
+    }
     if (old != NULL && was == 0) {
         return err_set(why, SHOAL_EEXISTS, "there is a tenant \"%s\" already", t->name);
     }

@@ -16,10 +16,9 @@
 #include "base/json/json.h"
 #include "limit/limit.h"
 #include "server/catalog/catalog.h"
+#include "server/catalog/tenant_name.h"
 
 #define CATALOG_TENANTS_MAX 100000
-/* Bytes of a tenant's name: letters, digits, '.', '_' and '-'. */
-#define CATALOG_TENANT_MAX 64
 #define ACCESS_KEYS_MAX 64
 /* Hex digits. */
 #define ACCESS_ID_LEN 8
@@ -86,8 +85,6 @@ const struct catalog_tenant *catalog_tenants_find(const struct catalog_map *m, s
 const struct access_key *catalog_tenant_key(const struct catalog_tenant *t, struct slice id);
 /* Records that there is none of that name: SHOAL_ENOTFOUND. */
 enum shoal_err catalog_tenants_refuse(struct errbuf *why, struct slice name);
-/* SHOAL_EVALIDATION. */
-SHOAL_MUST_CHECK enum shoal_err catalog_tenant_check_name(struct slice name, struct errbuf *why);
 
 /* --- commands --------------------------------------------------------------------------------- */
 

@@ -39,12 +39,19 @@ bool source_has_rules(const struct catalog_record *r)
     return strstr(r->value.data, "\"readers\":[") != NULL;
 }
 
-struct slice source_tenant(const struct catalog_record *r)
+/* A name has no control characters, so each escape is a backslash before the byte itself. */
+struct tenant_text source_tenant(const struct catalog_record *r)
 {
     static const char key[] = "\"tenant\":\"";
+    struct tenant_text out;
+    size_t len = 0;
     const char *at = strstr(r->value.data, key);
-    at = at == NULL ? "" : at + strlen(key);
-    return slice_make(at, strcspn(at, "\""));
+    for (at = at == NULL ? "\"" : at + strlen(key); *at != '"' && len < TENANT_NAME_MAX;) {
+        at += *at == '\\';
+        out.text[len++] = *at++;
+    }
+    out.text[len] = '\0';
+    return out;
 }
 
 bool source_is_folder_index(const struct catalog_map *m, const char *collection)

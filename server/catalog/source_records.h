@@ -6,6 +6,7 @@
 #define SHOAL_SERVER_CATALOG_SOURCE_RECORDS_H
 
 #include "server/catalog/catalog_records.h"
+#include "server/catalog/tenant_name.h"
 
 #define SOURCE_KIND "source"
 /* The gateway that runs a source tells the others of it in a record of the same name. */
@@ -21,6 +22,6 @@ bool source_is_on_demand(const struct catalog_record *r);
 bool source_is_mirror(const struct catalog_record *r);
 bool source_is_local(const struct catalog_record *r);
 bool source_has_rules(const struct catalog_record *r);
-struct slice source_tenant(const struct catalog_record *r); /* empty: none */
+struct tenant_text source_tenant(const struct catalog_record *r); /* empty: none */
 
 #endif

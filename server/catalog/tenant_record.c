@@ -209,8 +209,8 @@ static enum shoal_err decode(struct json_value v, struct arena *arena, struct ca
     if (rc != SHOAL_OK || has_twice(out)) {
         return err_set(why, SHOAL_ECORRUPT, "the record of a tenant is malformed");
     }
-    return catalog_tenant_check_name(slice_from_str(out->name), why) == SHOAL_OK ? SHOAL_OK
-                                                                                 : SHOAL_ECORRUPT;
+    return tenant_name_check(slice_from_str(out->name), why) == SHOAL_OK ? SHOAL_OK
+                                                                         : SHOAL_ECORRUPT;
 }
 
 enum shoal_err tenant_record_read(struct json_value v, struct slice text, uint64_t revision,

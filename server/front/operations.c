@@ -19,9 +19,9 @@ extern const struct handler get_status_handler, get_caller_handler, resource_han
     create_backup_handler, restore_backup_handler, delete_backup_handler, get_cluster_state_handler,
     change_cluster_handler, list_limits_handler, list_own_limits_handler, check_limits_handler,
     settle_limits_handler, list_costs_handler, list_costs_of_tenant_handler, list_own_costs_handler,
-    list_tenants_handler, get_tenant_handler, create_tenant_handler, change_tenant_handler,
-    delete_tenant_handler, erase_tenant_handler, create_key_handler, rotate_key_handler,
-    revoke_key_handler, optimize_collection_handler, verify_collection_handler,
+    list_tenants_handler, list_owners_handler, get_tenant_handler, create_tenant_handler,
+    change_tenant_handler, delete_tenant_handler, erase_tenant_handler, create_key_handler,
+    rotate_key_handler, revoke_key_handler, optimize_collection_handler, verify_collection_handler,
     sleep_collection_handler, wake_collection_handler, verify_backups_handler;
 
 const char *const option_names[OPTIONS_LEN] = { "wait",           "ordering", "timeout",
@@ -440,6 +440,8 @@ static const struct operation rows[] = {
     /* tenants and their keys */
     { "list_tenants", "GET", "/v1/tenants", NEEDS_OPERATOR, OPTIONS_PAGE, READS | FREE | LISTS,
       .handler = &list_tenants_handler, .tag = "Tenants" },
+    { "list_owners", "GET", "/v1/owners", NEEDS_OPERATOR, OPTIONS_PAGE, READS | FREE | LISTS | SLOW,
+      .handler = &list_owners_handler },
     { "get_tenant", "GET", "/v1/tenants/{t}", NEEDS_OPERATOR, OPTION_TIMEOUT, READS | FREE,
       .handler = &get_tenant_handler },
     { "create_tenant", "PUT", "/v1/tenants/{t}", NEEDS_OPERATOR, OPTION_TIMEOUT, WAITS | RIGHTS,

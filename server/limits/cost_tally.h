@@ -3,7 +3,8 @@
  * exactly once. While the catalog is away the sums wait. A process that is killed loses those that
  * it has not sent.
  *
- * Requests of no tenant are counted under the empty name.
+ * A tenant is named by its account (server/catalog/tenant_name.h). Requests of no tenant are
+ * counted under the empty name.
  *
  * Threads: any; a job sends the sums. */
 #ifndef SHOAL_SERVER_LIMITS_COST_TALLY_H

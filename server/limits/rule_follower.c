@@ -4,7 +4,6 @@
 #include "limit/ledger.h"
 #include "server/catalog/catalog_tenants.h"
 
-#include <stdio.h>
 #include <string.h>
 
 struct map_change {
@@ -15,21 +14,24 @@ struct map_change {
 void rule_follower_tell(const struct usage_sources *sources, const struct catalog_tenant *tenant,
                         uint64_t epoch)
 {
-    const struct limit_level level = { LIMIT_TENANT, slice_from_str(tenant->name), tenant->rules };
+    const struct tenant_text account = tenant_account(slice_from_str(tenant->name));
+    const struct limit_level level = { LIMIT_TENANT, slice_from_str(account.text), tenant->rules };
     limiter_change_rules(sources->limiter, &level, epoch, clock_mono_ns(sources->clock));
 }
 
 void rule_follower_tell_deleted(const struct usage_sources *sources, struct slice tenant,
                                 uint64_t epoch)
 {
-    limiter_delete_name(sources->limiter, LIMIT_TENANT, tenant, epoch,
+    const struct tenant_text account = tenant_account(tenant);
+    limiter_delete_name(sources->limiter, LIMIT_TENANT, slice_from_str(account.text), epoch,
                         clock_mono_ns(sources->clock));
-    lease_owner_delete_tenant(sources->owner, tenant);
+    lease_owner_delete_tenant(sources->owner, slice_from_str(account.text));
 }
 
 void rule_follower_await(const struct usage_sources *sources, struct slice tenant)
 {
-    limiter_await_ledger(sources->limiter, LIMIT_TENANT, tenant, sources->clock,
+    limiter_await_ledger(sources->limiter, LIMIT_TENANT,
+                         slice_from_str(tenant_account(tenant).text), sources->clock,
                          clock_mono_ns(sources->clock) + NS_PER_S);
 }
 
@@ -40,14 +42,14 @@ static enum shoal_err follow_tenant(void *arg, const struct catalog_tenant *was,
     const struct map_change *change = arg;
     const struct usage_sources *u = change->sources;
     const uint64_t now_ns = clock_mono_ns(u->clock);
-    char key[CATALOG_TENANT_MAX + 1 + ACCESS_ID_LEN + 1];
     (void)why;
     for (size_t i = 0; was != NULL && i < was->keys_len; i++) {
         const struct access_key *k = &was->keys[i];
         if (k->rules != NULL &&
             (is == NULL || catalog_tenant_key(is, slice_from_str(k->id)) == NULL)) {
-            (void)snprintf(key, sizeof(key), "%s/%s", was->name, k->id);
-            limiter_delete_name(u->limiter, LIMIT_KEY, slice_from_str(key), change->epoch, now_ns);
+            const struct tenant_text key = tenant_key_account(was->name, k->id);
+            limiter_delete_name(u->limiter, LIMIT_KEY, slice_from_str(key.text), change->epoch,
+                                now_ns);
         }
     }
     if (is != NULL && (was == NULL || strcmp(was->limits, is->limits) != 0)) {

@@ -36,7 +36,12 @@ struct rules_in_force {
     const struct limit_rules *defaults;
 };
 
-/* A key is "TENANT/ID". A person's name has a colon, and rules that hold while the server runs. */
+static const struct catalog_tenant *find_account(const struct catalog_map *m, struct slice account)
+{
+    return catalog_tenants_find(m, slice_from_str(tenant_of_account(account).text));
+}
+
+/* A key is "ACCOUNT/ID". A person's name has a colon, and rules that hold while the server runs. */
 static const struct limit_rule *rule_of_key(const struct catalog_map *m, struct slice who,
                                             const struct limit_use *use)
 {
@@ -46,7 +51,7 @@ static const struct limit_rule *rule_of_key(const struct catalog_map *m, struct 
     }
     const size_t tenant_len = (size_t)(slash - who.data);
     const struct slice id = slice_make(slash + 1, who.len - tenant_len - 1);
-    const struct catalog_tenant *t = catalog_tenants_find(m, slice_make(who.data, tenant_len));
+    const struct catalog_tenant *t = find_account(m, slice_make(who.data, tenant_len));
     const struct access_key *k = t == NULL ? NULL : catalog_tenant_key(t, id);
     return k == NULL ? NULL : limit_use_find_rule(use, k->rules);
 }
@@ -59,7 +64,7 @@ static const struct limit_rule *rule_in_force(const void *arg, struct slice who,
     if (use->kind == LIMIT_GUEST || use->kind == LIMIT_KEY) {
         return use->kind == LIMIT_GUEST ? &use->rule : rule_of_key(f->map, who, use);
     }
-    const struct catalog_tenant *t = catalog_tenants_find(f->map, who);
+    const struct catalog_tenant *t = find_account(f->map, who);
     const struct limit_rules *rules = t != NULL && t->rules != NULL ? t->rules : f->defaults;
     return rules == NULL ? &use->rule : limit_use_find_rule(use, rules);
 }
@@ -96,17 +101,17 @@ static void add_ledger(const struct usage_sources *u, const struct catalog_map *
     const struct ledger_reader r = { .map = m,
                                      .now_s = directory_time_s(u->directory, TIME_OF_QUOTAS),
                                      .uses = uses };
-    char key[CATALOG_TENANT_MAX + 1 + ACCESS_ID_LEN + 1];
     for (size_t i = 0; m->ledger != NULL && i < m->tenants_len; i++) {
         const struct catalog_tenant *t = m->tenants[i];
-        if (uses->tenant.len > 0 && !slice_is(uses->tenant, t->name)) {
+        const struct tenant_text account = tenant_account(slice_from_str(t->name));
+        if (uses->tenant.len > 0 && !slice_is(uses->tenant, account.text)) {
             continue;
         }
-        add_quotas(&r, LIMIT_TENANT, slice_from_str(t->name),
+        add_quotas(&r, LIMIT_TENANT, slice_from_str(account.text),
                    t->rules != NULL ? t->rules : limiter_rules(u->limiter));
         for (size_t k = 0; k < t->keys_len; k++) {
-            (void)snprintf(key, sizeof(key), "%s/%s", t->name, t->keys[k].id);
-            add_quotas(&r, LIMIT_KEY, slice_from_str(key), t->keys[k].rules);
+            const struct tenant_text key = tenant_key_account(t->name, t->keys[k].id);
+            add_quotas(&r, LIMIT_KEY, slice_from_str(key.text), t->keys[k].rules);
         }
     }
 }

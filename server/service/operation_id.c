@@ -19,7 +19,7 @@ void operation_id_bind(const struct caller *caller, const struct collection *c,
     /* A JWT with all rights has a flow if it names a tenant. */
     const bool is_tenant = caller->kind == CALLER_TENANT || caller->flow != 0;
     if ((is_tenant || collection_owner(c).len > 0) && memcmp(id, none, OP_ID_LEN) != 0) {
-        mix(caller->tenant, id);
+        mix(caller->account, id);
         mix(collection_owner(c), id);
         if (caller->subject.len > 0) {
             mix(caller->subject, id);

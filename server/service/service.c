@@ -12,10 +12,12 @@
 #include "server/gateway/gateway_session.h"
 #include "server/gateway/gateway_sleep.h"
 #include "server/limits/cost_tally.h"
+#include "server/limits/storage_quota.h"
 #include "server/module.h"
 #include "server/service/call_zones.h"
 #include "server/service/collection_counters.h"
 #include "server/service/operation_counters.h"
+#include "server/service/write_charge.h"
 
 #include <assert.h>
 #include <string.h>
@@ -355,7 +357,7 @@ static enum shoal_err run_work(struct call *call, service_work_fn *work)
     if (rc == SHOAL_EINVAL) {
         name_embedder(call);
     }
-    if (call->caller->has_tenant_key && call->operation->right == NEEDS_WRITE &&
+    if (call->caller->owners_len > 0 && call->operation->right == NEEDS_WRITE &&
         !call->is_deferred && call->service->config.after_tenant_write != NULL) {
         const enum shoal_err undone = call->service->config.after_tenant_write(call);
         rc = undone != SHOAL_OK ? undone : rc;
@@ -374,13 +376,15 @@ static enum shoal_err run_work(struct call *call, service_work_fn *work)
 struct slice service_payer(const struct call *call)
 {
     const struct caller *payer = caller_payer(call->caller);
-    return payer->kind == CALLER_TENANT ? payer->tenant : SLICE_LIT("");
+    return payer->kind == CALLER_TENANT ? payer->account : SLICE_LIT("");
 }
 
 static enum shoal_err run_in_budget(struct call *call, service_work_fn *work)
 {
     struct query_stats stats = { .work = 0 }; /* outside the call, which threads of a batch copy */
+    struct write_charge charge;
     call->ctx.stats = &stats;
+    write_charge_begin(&charge, call);
     const uint64_t cost_before = call->ctx.used->money; /* A deferred call runs twice. */
     atomic_fetch_add_explicit(&call->service->running, 1, memory_order_relaxed);
     const enum shoal_err rc = run_work(call, work);
@@ -392,6 +396,7 @@ static enum shoal_err run_in_budget(struct call *call, service_work_fn *work)
     budget_add_work(call->ctx.budget, stats.work, stats.points);
     budget_leave(call->ctx.budget, call->reply_bytes, !call->is_deferred);
     call->ctx.stats = NULL;
+    call->ctx.meter = NULL;
     if (call->is_deferred) {
         err_clear(&call->why);
         call_release(call);
@@ -537,6 +542,7 @@ enum shoal_err service_new(const struct service_config *config, struct service *
     if (operation_counters_new(gateway_metrics(g), gateway_clock(g), &s->by_operation) !=
             SHOAL_OK ||
         collection_counters_new(&s->by_collection) != SHOAL_OK ||
+        storage_quotas_new(g, &s->storage) != SHOAL_OK ||
         (gateway_limiter(g) != NULL &&
          loans_new(gateway_limiter(g), gateway_rand(g), &s->loans) != SHOAL_OK)) {
         service_free(s);
@@ -578,6 +584,7 @@ void service_free(struct service *s)
     if (s == NULL) {
         return;
     }
+    storage_quotas_free(s->storage);
     loans_free(s->loans);
     collection_counters_free(s->by_collection);
     operation_counters_free(s->by_operation);

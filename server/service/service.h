@@ -44,7 +44,7 @@ struct service_config {
     /* Brings gauges up to date before the metrics are printed. May be NULL. */
     void (*observe)(void *arg);
     void *arg;
-    /* Runs after each write with a tenant's key, as tenant_undo_late_write. May be NULL. */
+    /* Runs after each write of a caller with an owner, as tenant_undo_late_write. May be NULL. */
     enum shoal_err (*after_tenant_write)(struct call *call);
 };
 
@@ -53,6 +53,7 @@ struct service {
     struct service_config config;
     pthread_rwlock_t keys_lock; /* over the strings of config.keys */
     struct loans *loans;        /* what other programs have to settle; NULL: there is no limiter */
+    struct storage_quotas *storage;
     struct operation_counters *by_operation;
     struct collection_counters *by_collection;
     const struct operation *upsert, *search; /* as which binary fronts call points.h */
@@ -104,7 +105,7 @@ SHOAL_MUST_CHECK enum shoal_err service_call(struct call *call, struct slice cre
 
 unsigned service_status(enum shoal_err rc);
 
-/* Returns the tenant whose costs the call's are, or an empty name if the caller is none. */
+/* Returns the account whose costs the call's are, or an empty one if the caller is no tenant. */
 struct slice service_payer(const struct call *call);
 
 #endif

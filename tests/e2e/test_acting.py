@@ -153,7 +153,7 @@ def test_every_operation_of_managers_and_operators_is_refused(server: Shoald) ->
 
 @pytest.mark.parametrize("names", [
     "role=admin", "tenant=", "user=", "group=", "user", "tenant=a&tenant=b", "user=a&user=b",
-    "tenant=a/b", "user=%00", "user=%zz", "user=%ff", "&user=a", "user=" + "a" * 508,
+    "tenant=a%0Ab", "user=%00", "user=%zz", "user=%ff", "&user=a", "user=" + "a" * 508,
     "&".join(["group=g"] * 1001)], ids=lambda names: names[:20])
 def test_what_is_not_understood_is_refused(server: Shoald, names: str) -> None:
     status, reply = call(server, f"shoal_for:{names}:{KEY}", "GET", "/collections")

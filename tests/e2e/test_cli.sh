@@ -82,7 +82,7 @@ expect 0 '"ready":true' --json status
 expect 0 '^created org$' tenant create org
 expect 0 '^created ada$' --parent org --limits 'search=requests:5/s' tenant create ada
 expect 1 'already' tenant create ada
-expect 1 'letters, digits' tenant create 'a b'
+expect 1 'without control characters' tenant create $'a\tb'
 expect 1 'no tenant "ogr"' tenant create eve --parent ogr
 expect 1 'which has no parent' tenant create eve --parent ada
 expect 2 'at least one' tenant update ada

@@ -84,7 +84,7 @@ def test_users_read_what_lists_them(shoal: Any, db: Any) -> None:
         return {passage.document for passage in db.acting_for(**names).search("note")}
 
     with pytest.raises(shoal.Denied, match=r"act for this user: acting for a user: tenant name"):
-        found(tenant="a/b")
+        found(tenant="a\tb")
     assert found() == found(user="bob", groups=["ada"]) == {"open"}
     assert found(user="ada") == {"open", "ada"}
     assert found(groups=["h r:&é"]) == found(groups="h r:&é") == {"open", "hr"}
@@ -92,7 +92,7 @@ def test_users_read_what_lists_them(shoal: Any, db: Any) -> None:
         with pytest.raises(shoal.InvalidRequest):
             db.acting_for(user=wrong)
     with pytest.raises(shoal.Denied, match="tenant name"):
-        found(tenant="a/b")
+        found(tenant="a\tb")
     with pytest.raises(shoal.InvalidRequest, match="tenant is None"):
         db.acting_for(tenant=None, user="ada")
     first, second = db.acting_for(), db.acting_for()

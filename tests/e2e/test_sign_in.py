@@ -279,4 +279,4 @@ def test_a_persons_vector_stores_are_private(issuer: Issuer, tenant: str,
         assert ask(server, ada, "PUT", "/collections/other", VECTORS)[0] == 403
         ok(server, others[0], "DELETE", f"/v1/vector_stores/{stores[1]}")
         erased = ask(server, KEY, "POST", "/v1/tenants/north/erase", {})[1]
-        assert ("vs_private:" in str(erased)) == bool(tenant), erased
+        assert (store in str(ok(server, KEY, "GET", "/collections"))) != bool(tenant), erased

@@ -297,9 +297,9 @@ static void test_long_names_count_by_their_beginning(void **state)
 {
     (void)state;
     struct limiter *l = limiter_of("a=requests:1/s", 10);
-    char name[301];
-    memset(name, 'n', 300);
-    name[300] = '\0';
+    char name[LIMIT_TENANT_MAX + 46];
+    memset(name, 'n', sizeof(name) - 1);
+    name[sizeof(name) - 1] = '\0';
     assert_true(ask(l, name, 1, 0, 0).allowed);
     name[LIMIT_TENANT_MAX] = 'x';
     assert_false(ask(l, name, 1, 0, 0).allowed);

@@ -6,17 +6,17 @@
 #include <stdio.h>
 #include <string.h>
 
-/* Asks for page after page of tenants, and prints the form's listing. */
+/* Asks for page after page of the form's route, and prints its listing. */
 static int list_all(struct cli *cli)
 {
     SCOPED(table_release) struct cli_table t = table_of_listing(cli->form->listing);
     SCOPED(cli_reply_release) struct cli_reply page = { 0 };
     char offset[CLI_PATH_MAX] = "";
+    char route[CLI_PATH_MAX];
     do {
-        CLI_TRY(cli_call(CLI_ON(cli->db, offset),
-                         offset[0] == '\0' ? "GET /v1/tenants?limit=1000"
-                                           : "GET /v1/tenants?limit=1000&offset={name}",
-                         NULL, &page));
+        (void)snprintf(route, sizeof(route), "%s?limit=1000%s", cli->form->route,
+                       offset[0] == '\0' ? "" : "&offset={name}");
+        CLI_TRY(cli_call(CLI_ON(cli->db, offset), route, NULL, &page));
         CLI_TRY(cli_wants_json(cli) ? cli_print_json(page.result) : CLI_OK);
         table_put_listing(&t, cli->form->listing, page.result);
     } while (json_copy_string(page.result, "next_offset", offset, sizeof(offset)));
@@ -42,6 +42,13 @@ static const struct cli_listing tenants = {
                  { "weight", .cell = "{weight:n}" },
                  { "limits", TABLE_CUT_END, .cell = "[{limits}|-]" },
                  { "zones", .cell = "{zones:join,|-}" } },
+};
+
+static const struct cli_listing owners = {
+    .list = "owners",
+    .columns = { { "tenant", .cell = "{name|?}" },
+                 { "points", .cell = "{points:n}" },
+                 { "created", .cell = "[{created}yes|no]" } },
 };
 
 static int update_tenant(struct cli *cli)
@@ -82,7 +89,10 @@ static const struct cli_form tenant_forms[] = {
     { "tenant update NAME", "changes its --limits, --parent, --weight or --zones",
       .run = update_tenant, .route = "PATCH /v1/tenants/{tenant}", .body = tenant_body,
       .done = "updated %s" },
-    { "tenant list", "lists all tenants", .run = list_all, .listing = &tenants },
+    { "tenant list", "lists all tenants", .run = list_all, .route = "GET /v1/tenants",
+      .listing = &tenants },
+    { "tenant owners", "lists the tenants that have points, also those that were never created",
+      .run = list_all, .route = "GET /v1/owners", .listing = &owners },
     { "tenant delete NAME", "revokes its keys and deletes it; --with-data also deletes its points",
       .run = delete_tenant, .route = "DELETE /v1/tenants/{tenant}",
       .done = "deleted %s; its points stay until you repeat this with --with-data" },
@@ -92,7 +102,7 @@ static const struct cli_form tenant_forms[] = {
 const struct cli_command cli_tenant_command = {
     .name = "tenant",
     .forms = { tenant_forms },
-    .usage = "tenant create|update|delete NAME | list",
+    .usage = "tenant create|update|delete NAME | list | owners",
     .timeout_ms = 300000, /* Sleeping collections may have to be searched. */
 };
 
@@ -183,7 +193,8 @@ static const struct cli_form key_forms[] = {
     { "key create TENANT", "creates an access key, and prints it only once", .run = create_key,
       .route = "POST /v1/tenants/{tenant}/keys", .body = key_body, .print = print_key },
     { "key list TENANT", .route = "GET /v1/tenants/{tenant}", .print = print_keys },
-    { "key list [TENANT]", "lists the keys", .run = list_all, .listing = &keys },
+    { "key list [TENANT]", "lists the keys", .run = list_all, .route = "GET /v1/tenants",
+      .listing = &keys },
     { "key rotate TENANT/KEY",
       "prints a replacement key; the old one stays valid for a grace period",
       .route = "POST /v1/tenants/{key}/rotate", .body = CLI_BODY({ "grace_s", .option = "grace" }),

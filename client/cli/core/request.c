@@ -1,5 +1,6 @@
 #include "client/cli/core/request.h"
 
+#include "base/percent.h"
 #include "base/shard_key.h"
 #include "base/zone.h"
 #include "client/cli/core/options.h"
@@ -12,7 +13,7 @@
 #define METHOD_MAX 8
 #define KEY_ID_MAX 31
 #define NOT_IN_SEGMENT "/?#% "
-#define TENANT_REFUSAL "a tenant's name has letters, digits, '.', '_' and '-'"
+#define TENANT_REFUSAL "the tenant's name is empty or too long"
 
 /* --- paths ------------------------------------------------------------------------------------ */
 
@@ -35,23 +36,17 @@ static bool add_plain(struct buf *path, const char *name)
     return strpbrk(name, NOT_IN_SEGMENT) == NULL && buf_append_str(path, name) == SHOAL_OK;
 }
 
-static bool add_tenant(struct buf *path, const char *name)
-{
-    return name[0] != '\0' && add_plain(path, name);
-}
-
-/* A key is named TENANT/KEY. */
+/* A key is named TENANT/KEY, and only the tenant's name may have slashes. */
 static enum shoal_err add_key(struct buf *path, const char *name, struct errbuf *why)
 {
-    const char *slash = strchr(name, '/');
+    const char *slash = strrchr(name, '/');
     if (slash == NULL || strlen(slash + 1) > KEY_ID_MAX || strpbrk(slash + 1, NOT_IN_SEGMENT)) {
         return err_set(why, SHOAL_EINVAL,
                        "a key is named TENANT/KEY, as `shoal key list` shows it");
     }
-    (void)buf_printf(path, "%.*s/keys%s", (int)(slash - name), name, slash);
-    return slash > name && strpbrk(name, NOT_IN_SEGMENT) == slash
-               ? SHOAL_OK
-               : err_set(why, SHOAL_EINVAL, TENANT_REFUSAL);
+    percent_encode(path, slice_make(name, (size_t)(slash - name)));
+    (void)buf_printf(path, "/keys%s", slash);
+    return slash > name ? SHOAL_OK : err_set(why, SHOAL_EINVAL, TENANT_REFUSAL);
 }
 
 static const struct {
@@ -62,7 +57,7 @@ static const struct {
     { "{collection}", add_escaped, "the collection's name is too long" },
     { "{name}", add_escaped, "the name is too long" },
     { "{model}", add_escaped, "a name is empty or too long" },
-    { "{tenant}", add_tenant, TENANT_REFUSAL },
+    { "{tenant}", add_escaped, TENANT_REFUSAL },
     { "{snapshot}", add_plain, "no snapshot has such a name; see `shoal snapshot list`" },
 };
 

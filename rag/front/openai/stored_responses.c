@@ -254,6 +254,31 @@ void response_sources_put(struct json_writer *w, const void *sources)
     }
 }
 
+/* Leaves *out empty if no document or vector store that was read has a tenant. */
+static enum shoal_err list_tenants(const struct response_sources *s, struct arena *arena,
+                                   struct slice *out)
+{
+    SCOPED(buf_release) struct buf text = buf_make(arena->max);
+    struct json_writer w;
+    struct slice last = SLICE_LIT("");
+    json_writer_init(&w, &text);
+    json_begin_array(&w);
+    for (const struct response_source *d = s->documents; d != NULL; d = d->next) {
+        if (d->tenant.len > 0 && !slice_equal(d->tenant, last)) {
+            last = d->tenant;
+            json_put_str(&w, owner_store_label(last).text);
+        }
+    }
+    for (const struct retained_link *c = s->collections; c != NULL; c = c->next) {
+        if (owner_label_in(c->target.data).len > 0) {
+            last = owner_label_in(c->target.data);
+            json_put_string(&w, last);
+        }
+    }
+    json_end_array(&w);
+    return last.len > 0 ? buf_keep(&text, arena, out) : SHOAL_OK;
+}
+
 enum shoal_err stored_responses_put(struct call *call, struct slice id,
                                     const struct response_sources *sources, struct slice json)
 {
@@ -265,6 +290,7 @@ enum shoal_err stored_responses_put(struct call *call, struct slice id,
     if (now_ns < retention->paused_until_ns) {
         return err_set(&call->why, SHOAL_EUNAVAILABLE, "the nodes do not answer");
     }
+    TRY(list_tenants(sources, call->arena, &object.quoted));
     call->ctx.deadline_ns = now_ns + PUT_TIMEOUT_NS;
     const enum shoal_err rc = retention_put(call, RETAINED_RESPONSE, &object, json,
                                             sources->collections);

@@ -186,17 +186,22 @@ static enum shoal_err describe(struct call *call, struct slice id, struct vector
     return rc;
 }
 
-/* A tenant's stores begin with its name, so that the pattern of a key can keep it to them. A
- * person who has a grant for private stores makes those instead. */
+/* A tenant's stores begin with its label, so that its erasure finds them, and the pattern of a key
+ * can keep it to them. A person who has a grant for private stores makes those instead. */
 static enum shoal_err create(struct call *call, const void *request, void *reply)
 {
     const struct vector_store *s = request;
-    const struct slice tenant = service_payer(call);
-    char prefix[CATALOG_NAME_MAX];
+    const struct slice person = service_payer(call);
+    char prefix[2 * sizeof(struct tenant_text)];
     struct store_files files;
     struct slice id;
-    (void)snprintf(prefix, sizeof(prefix), STORE_PREFIX "%.*s%s", (int)tenant.len, tenant.data,
-                   tenant.len > 0 ? "~" : "");
+    if (call->caller->owners_len > 0) {
+        (void)snprintf(prefix, sizeof(prefix), STORE_PREFIX "%s",
+                       owner_store_label(call->caller->owners[0]).text);
+    } else {
+        (void)snprintf(prefix, sizeof(prefix), STORE_PREFIX "%.*s%s", (int)person.len, person.data,
+                       person.len > 0 ? "~" : "");
+    }
     for (size_t i = 0; !call->caller->has_tenant_key && i < call->caller->grants_len; i++) {
         const struct caller_grant *g = &call->caller->grants[i];
         if (g->right == ACCESS_MANAGE && collection_is_private(slice_from_str(g->pattern))) {

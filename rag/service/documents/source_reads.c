@@ -30,11 +30,13 @@ static bool concerns(const struct call *call, const struct collection *c,
                      const struct catalog_record *source)
 {
     const struct slice owner = collection_owner(c);
+    const struct tenant_text of_source = source_tenant(source);
+    const struct slice tenant = slice_from_str(of_source.text);
     if (collection_hides_tenants(c)) {
-        return source_tenant(source).len == 0;
+        return tenant.len == 0;
     }
-    return owner.len == 0 || slice_equal(source_tenant(source), call->caller->tenant) ||
-           slice_equal(owner, caller_tenant_members(source_tenant(source), call->arena));
+    return owner.len == 0 || slice_is(call->caller->account, tenant_account(tenant).text) ||
+           slice_equal(owner, caller_tenant_members(tenant, call->arena));
 }
 
 /* Rules count before the collection's first readers are stored. */
@@ -42,7 +44,9 @@ bool source_reads_sees_all(const struct call *call, struct slice name, const str
                            const struct catalog_record *source)
 {
     const struct slice owner = collection_owner(c);
-    if (collection_hides_tenants(c) && source_tenant(source).len > 0) {
+    const struct tenant_text of_source = source_tenant(source);
+    const struct slice tenant = slice_from_str(of_source.text);
+    if (collection_hides_tenants(c) && tenant.len > 0) {
         return false;
     }
     for (size_t i = 0; collection_is_confined(c) && i < call->caller->grants_len; i++) {
@@ -52,8 +56,7 @@ bool source_reads_sees_all(const struct call *call, struct slice name, const str
     }
     return !(caller_obeys_readers(call->caller, name) &&
              (c->has_readers || source_has_rules(source))) &&
-           (owner.len == 0 ||
-            slice_equal(owner, caller_tenant_members(source_tenant(source), call->arena)));
+           (owner.len == 0 || slice_equal(owner, caller_tenant_members(tenant, call->arena)));
 }
 
 /* *outcome is that of source_runner_before_read. */

@@ -79,7 +79,7 @@ void rest_take_write_id(struct rest_call *call)
     if (!http_request_field(call->req, "Idempotency-Key", &key) || key.len == 0) {
         return;
     }
-    const struct slice tenant = call->base.caller->tenant;
+    const struct slice tenant = call->base.caller->account;
     for (uint64_t half = 0; half < 2; half++) {
         uint64_t h = hash64_seeded(tenant.data, tenant.len, half + tenant.len);
         h = hash_operation(call->req, h);

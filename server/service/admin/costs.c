@@ -48,9 +48,10 @@ static enum shoal_err has_tally(struct call *call)
                : err_set(&call->why, SHOAL_EUNSUPPORTED, "costs by month, which a server keeps");
 }
 
-/* Lists the months in which these tenants had costs. */
+/* Lists the months in which these tenants had costs. `account` may give that of the only one, which
+ * then need not be a tenant. */
 static enum shoal_err read_costs(struct call *call, const struct slice *tenants, size_t tenants_len,
-                                 struct cost_page *out)
+                                 const struct slice *account, struct cost_page *out)
 {
     const uint64_t now_s = directory_time_s(call_directory(call), TIME_OF_QUOTAS);
     const size_t len = tenants_len * COST_MONTHS;
@@ -62,7 +63,10 @@ static enum shoal_err read_costs(struct call *call, const struct slice *tenants,
         struct month_cost *row = &out->list[i];
         uint64_t month_s = 0;
         row->tenant = tenants[i / COST_MONTHS];
-        entries[i] = cost_tally_entry(row->tenant, now_s, (unsigned)(i % COST_MONTHS), &month_s);
+        const struct tenant_text own = tenant_account(account == NULL ? row->tenant
+                                                                      : SLICE_LIT(""));
+        entries[i] = cost_tally_entry(account != NULL ? *account : slice_from_str(own.text), now_s,
+                                      (unsigned)(i % COST_MONTHS), &month_s);
         json_print_time(month_s, row->month);
         row->month[MONTH_LEN] = '\0';
     }
@@ -98,7 +102,7 @@ static enum shoal_err list_costs(struct call *call, const void *request, void *r
             tenants[len++] = name;
         }
     }
-    return read_costs(call, tenants, len, page);
+    return read_costs(call, tenants, len, NULL, page);
 }
 
 const struct handler list_costs_handler = {
@@ -111,9 +115,9 @@ const struct handler list_costs_handler = {
 /* The catalog need not know the tenant: a JWT may name any. */
 static enum shoal_err list_tenants_costs(struct call *call, const void *request, void *reply)
 {
-    const enum shoal_err rc = catalog_tenant_check_name(call->names[0], &call->why);
+    const enum shoal_err rc = tenant_name_check(call->names[0], &call->why);
     (void)request;
-    return rc == SHOAL_OK ? read_costs(call, call->names, 1, reply) : rc;
+    return rc == SHOAL_OK ? read_costs(call, call->names, 1, NULL, reply) : rc;
 }
 
 const struct handler list_costs_of_tenant_handler = {
@@ -125,9 +129,10 @@ const struct handler list_costs_of_tenant_handler = {
 
 static enum shoal_err list_own_costs(struct call *call, const void *request, void *reply)
 {
-    const struct slice payer = service_payer(call);
+    const struct slice account = service_payer(call);
     (void)request;
-    return read_costs(call, &payer, 1, reply);
+    return read_costs(call, account.len > 0 ? &caller_payer(call->caller)->tenant : &account, 1,
+                      &account, reply);
 }
 
 const struct handler list_own_costs_handler = {

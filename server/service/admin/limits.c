@@ -3,6 +3,7 @@
 #include "base/err_cause.h"
 #include "base/scope.h"
 #include "limit/loans.h"
+#include "server/limits/storage_quota.h"
 #include "server/limits/usage.h"
 #include "server/service/service.h"
 
@@ -36,12 +37,13 @@ static const struct json_type kind_type = {
     .description = "The budget's owner. A `guest` is a key that another program named."
 };
 
-/* A cost has a key for each unit but "tokens", which is the sum of three others. */
-#define AMOUNT(unit, text)                                                 \
-    { .name = (text),                                                      \
-      .take = (unit) == LIMIT_TOKENS ? NULL : json_take_u64,               \
-      .max = LIMIT_AMOUNT_MAX,                                             \
-      .description = (unit) == LIMIT_MONEY ? "Millionths of the currency." \
+/* A cost has a key for each unit but "tokens", which is the sum of three others, and
+ * "stored_bytes", which are measured. */
+#define AMOUNT(unit, text)                                                                   \
+    { .name = (text),                                                                        \
+      .take = (unit) == LIMIT_TOKENS || (unit) == LIMIT_STORED_BYTES ? NULL : json_take_u64, \
+      .max = LIMIT_AMOUNT_MAX,                                                               \
+      .description = (unit) == LIMIT_MONEY ? "Millionths of the currency."                   \
                                            : "The amount of this unit." },
 static const struct json_key cost_keys[] = { LIMIT_UNIT_LIST(AMOUNT) };
 static const struct json_type cost_type = { JSON_OBJECT_TYPE(struct limit_cost, cost_keys) };
@@ -90,7 +92,7 @@ static const struct json_key rule_keys[] = {
     { JSON_FIELD("quota", struct limit_rule, quota),
       .description = "How much it allows in a window." },
     { JSON_FIELD("window_s", struct limit_rule, window_s),
-      .description = "The length of the window; 0 for concurrent requests." },
+      .description = "The length of the window; 0 for concurrent requests and stored bytes." },
     { JSON_FIELD("burst", struct limit_rule, burst),
       .description = "How much may be used at once." },
     { JSON_FIELD("dry_run", struct limit_rule, dry_run),
@@ -215,12 +217,15 @@ static enum shoal_err budget_of_key(struct call *call, const struct check_reques
             return rc == SHOAL_EPARSE ? SHOAL_EVALIDATION : rc;
         }
     }
+    if (limit_rules_count(rules, LIMIT_STORED_BYTES)) {
+        return err_set(&call->why, SHOAL_EVALIDATION, "limits: only a tenant has stored_bytes");
+    }
     *out = (struct limit_who){ .len = 1 };
     out->levels[0].kind = LIMIT_GUEST;
     out->levels[0].rules = rules != NULL ? rules : rules_of_tenant(&call->caller->who);
     struct buf name;
     buf_init(&name, LIMIT_TENANT_MAX);
-    (void)buf_append_slice(&name, call->caller->tenant);
+    (void)buf_append_slice(&name, call->caller->account);
     (void)buf_append_str(&name, "/");
     (void)buf_append_slice(&name, in->key);
     return buf_keep(&name, call->arena, &out->levels[0].name);
@@ -254,7 +259,7 @@ static enum shoal_err check_limits(struct call *call, const void *request, void 
         return in->refuse ? rc : SHOAL_OK;
     }
     if (in->reserve) {
-        rc = loans_add(call->service->loans, call->caller->tenant, &who, &d->reservation,
+        rc = loans_add(call->service->loans, call->caller->account, &who, &d->reservation,
                        clock_mono_ns(call->ctx.clock), out->reservation);
     }
     return rc == SHOAL_OK ? rc
@@ -290,7 +295,7 @@ static const struct json_type settle_type = { JSON_OBJECT_TYPE(struct settle_req
 static enum shoal_err settle_limits(struct call *call, const void *request, void *reply)
 {
     const struct settle_request *in = request;
-    const enum shoal_err rc = loans_settle(call->service->loans, call->caller->tenant,
+    const enum shoal_err rc = loans_settle(call->service->loans, call->caller->account,
                                            in->reservation, &in->used,
                                            clock_mono_ns(call->ctx.clock));
     if (rc != SHOAL_OK) {
@@ -313,7 +318,9 @@ const struct handler settle_limits_handler = {
 
 static const struct json_key use_keys[] = {
     { JSON_FIELD_AS("of", struct limit_use, kind, kind_type) },
-    { JSON_FIELD("who", struct limit_use, who), .description = "The name of the budget's owner." },
+    { JSON_FIELD("who", struct limit_use, who),
+      .description = "The name of the budget's owner. A tenant's name has `%`, `/`, `:` and spaces "
+                     "percent-encoded." },
     { JSON_FIELD_AS("limit", struct limit_use, rule, rule_type), .description = "The rule." },
     { JSON_FIELD("remaining", struct limit_use, remaining), .description = "How much is left." },
     { JSON_FIELD_AS("reset_after_ms", struct limit_use, reset_after_ms, delay_type),
@@ -344,13 +351,18 @@ static enum shoal_err list_limits(struct call *call, const void *request, void *
     uint32_t limit = 0;
     (void)request;
     if (tenant.len > 0) {
-        TRY(catalog_tenant_check_name(tenant, &call->why));
+        TRY(tenant_name_check(tenant, &call->why));
     }
     TRY(call_limit(call, USAGE_DEFAULT, USAGE_USES_MAX, &limit));
     struct limit_uses *out = reply;
     TRY(begin_list(call, limit, out));
-    out->tenant = tenant.len > 0 ? tenant : SLICE_LIT("");
-    return usage_gather(call->service->config.usage, out);
+    const struct tenant_text account = tenant_account(tenant);
+    const char *kept = arena_strndup(call->arena, account.text, strlen(account.text));
+    TRY_ALLOC(kept);
+    out->tenant = slice_from_str(kept);
+    TRY(usage_gather(call->service->config.usage, out));
+    return storage_quotas_list(call->service->storage, tenant, call->ctx.deadline_ns, out,
+                               &call->why);
 }
 
 const struct handler list_limits_handler = {
@@ -364,8 +376,12 @@ static enum shoal_err list_own_limits(struct call *call, const void *request, vo
     struct limit_uses *out = reply;
     (void)request;
     TRY(begin_list(call, LIMIT_ASKED_MAX, out));
-    return usage_gather_own(call->service->config.usage, call->caller->tenant, &call->caller->who,
-                            out);
+    const struct caller *c = call->caller;
+    TRY(usage_gather_own(call->service->config.usage, c->account, &c->who, out));
+    return c->owners_len == 0
+               ? SHOAL_OK
+               : storage_quotas_list(call->service->storage, c->owners[c->owners_len - 1],
+                                     call->ctx.deadline_ns, out, &call->why);
 }
 
 const struct handler list_own_limits_handler = {

@@ -4,6 +4,7 @@
 #include "base/scope.h"
 #include "limit/money.h"
 #include "server/auth/internal_collection.h"
+#include "server/auth/owners.h"
 #include "server/background/tenant_sweep.h"
 #include "server/catalog/catalog_command.h"
 #include "server/catalog/erased_tenants.h"
@@ -122,14 +123,12 @@ static bool writes_all_points(const struct access_key *k, const char *collection
     return fits && k->all_points && k->right != ACCESS_READ;
 }
 
-/* What a key for all points has written does not say whose it is, nor do private stores. */
+/* What a key for all points has written does not say whose it is. */
 static enum shoal_err warn_of_unmarked_points(struct call *call, const struct catalog_tenant *t)
 {
-    char stores[CATALOG_NAME_MAX];
     struct name_list names = { .count = 0 };
     const struct catalog_map *m = call_map(call);
     TRY_ALLOC(m);
-    (void)snprintf(stores, sizeof(stores), PRIVATE_STORE "%s~*~*", t->name);
     for (size_t i = 0; i < m->collections_len; i++) {
         const struct catalog_collection *c = m->collections[i];
         size_t k = 0;
@@ -137,8 +136,9 @@ static enum shoal_err warn_of_unmarked_points(struct call *call, const struct ca
             k++;
         }
         const struct slice name = slice_from_str(c->name);
-        if ((collection_is_private(name) ? access_fits(stores, name) : k < t->keys_len) &&
-            !catalog_is_pending(c) && !collection_is_internal(name)) {
+        if (k < t->keys_len && !collection_is_private(name) &&
+            !owner_has_store(slice_from_str(t->name), c->name) && !catalog_is_pending(c) &&
+            !collection_is_internal(name)) {
             name_list_add(&names, c->name);
         }
     }
@@ -204,6 +204,24 @@ static enum shoal_err record_erasure(struct call *call, struct slice name)
                       call->ctx.deadline_ns, &call->why);
 }
 
+/* The sweep has emptied them, and they go last, so that a receipt covers their disks too. */
+static enum shoal_err drop_stores(struct call *call, struct slice tenant)
+{
+    const struct catalog_map *m = call_map(call);
+    TRY_ALLOC(m);
+    for (size_t i = 0; i < m->collections_len; i++) {
+        const struct slice name = slice_from_str(m->collections[i]->name);
+        if (!owner_has_store(tenant, name.data)) {
+            continue;
+        }
+        TRY(MODULE_HOOK(drop, call, name, SLICE_LIT("")));
+        const enum shoal_err rc = gateway_delete_collection(call->gateway, name,
+                                                            call->ctx.deadline_ns, &call->why);
+        TRY(rc == SHOAL_ENOTFOUND ? SHOAL_OK : rc);
+    }
+    return SHOAL_OK;
+}
+
 static enum shoal_err erase_tenant(struct call *call, const void *request, void *reply)
 {
     struct tenant_erasure *out = reply;
@@ -211,6 +229,7 @@ static enum shoal_err erase_tenant(struct call *call, const void *request, void 
     const struct catalog_tenant *t = NULL;
     const struct tenant_erasure_request *r = request;
     struct tenant_tombstone tombstone;
+    TRY(tenant_name_check(name, &call->why));
     TRY(find_latest(call, name, &t));
     if (r->from_disks) { /* What would fail after the deletion fails before it. */
         TRY(MODULE_HOOK(erase, call, SLICE_LIT("")));
@@ -225,6 +244,7 @@ static enum shoal_err erase_tenant(struct call *call, const void *request, void 
     TRY(tenant_sweep(call, name, SWEEP_DELETE, &tombstone, &out->sweep));
     const struct name_list *missed = &out->sweep.missed;
     if (t == NULL && tombstone.revision == 0 && out->sweep.points == 0 && missed->count == 0) {
+        TRY(drop_stores(call, name));
         return catalog_tenants_refuse(&call->why, name);
     }
     tombstone.erases = true;
@@ -232,30 +252,34 @@ static enum shoal_err erase_tenant(struct call *call, const void *request, void 
         return refuse_unfinished(call, &out->sweep, tenant_tombstone_write(call, name, &tombstone));
     }
     TRY(tenant_tombstone_write(call, name, &tombstone));
-    return r->from_disks ? erasure_run(call, SLICE_LIT(""), &out->receipt) : SHOAL_OK;
+    TRY(r->from_disks ? erasure_run(call, SLICE_LIT(""), &out->receipt) : SHOAL_OK);
+    return drop_stores(call, name);
 }
 
 const struct handler erase_tenant_handler = {
-    .summary = "Deletes a tenant with its keys, and its points and documents in all collections.",
+    .summary = "Deletes a tenant with its keys, and all that was stored for it.",
     .request = &erasure_request_type,
     .body_is_optional = true,
     .reply = &erasure_type,
     .run = erase_tenant,
 };
 
-enum shoal_err tenant_undo_late_write(struct call *call)
+/* A key was valid a moment ago, so it needs no time of erasure, which a gateway of release 0.6.0
+ * does not record. */
+static enum shoal_err undo_for_owner(struct call *call, const struct catalog_map *m,
+                                     struct slice tenant, struct slice collection)
 {
-    const struct slice tenant = call->caller->tenant;
-    const struct slice collection = call_collection_name(call);
-    struct tenant_tombstone tombstone;
+    const struct caller *c = call->caller;
+    struct tenant_tombstone tombstone = { .erases = false };
     struct errbuf why = { 0 };
     uint64_t points = 0;
-    SCOPED(catalog_map_unref) struct catalog_map *m = gateway_map(call->gateway);
-    if (catalog_tenants_find(m, tenant) != NULL || collection.len == 0) {
+    if (catalog_tenants_find(m, tenant) != NULL) {
         return SHOAL_OK;
     }
-    TRY(tenant_tombstone_read(call, tenant, &tombstone));
-    if (!tombstone.erases) {
+    if (c->has_tenant_key && slice_equal(tenant, c->tenant)) {
+        TRY(tenant_tombstone_read(call, tenant, &tombstone));
+    }
+    if (!tombstone.erases && !owner_was_erased(c, m, tenant)) {
         return SHOAL_OK;
     }
     call->ctx.deadline_ns = clock_mono_ns(call->ctx.clock) + UNDO_WAIT_NS;
@@ -267,6 +291,16 @@ enum shoal_err tenant_undo_late_write(struct call *call)
     }
     err_clear(&call->why);
     return err_set(&call->why, SHOAL_ENOKEY, "the tenant was deleted with its data meanwhile");
+}
+
+enum shoal_err tenant_undo_late_write(struct call *call)
+{
+    const struct slice collection = call_collection_name(call);
+    SCOPED(catalog_map_unref) struct catalog_map *m = gateway_map(call->gateway);
+    for (size_t i = 0; collection.len > 0 && i < call->caller->owners_len; i++) {
+        TRY(undo_for_owner(call, m, call->caller->owners[i], collection));
+    }
+    return SHOAL_OK;
 }
 
 /* --- using the name again --------------------------------------------------------------------- */
@@ -298,22 +332,22 @@ static enum shoal_err refuse_left_points(struct call *call, struct slice tenant,
 }
 
 /* Lists the months of costs, and behind them the quotas of the present day and month, each once. */
-static size_t list_budgets(struct call *call, struct slice tenant, const struct limit_rules *rules,
+static size_t list_budgets(struct call *call, struct slice account, const struct limit_rules *rules,
                            struct catalog_ledger_entry out[BUDGETS_MAX])
 {
     const uint64_t now_s = directory_time_s(call_directory(call), TIME_OF_QUOTAS);
     size_t len = 0;
     for (; len < COST_MONTHS; len++) {
-        out[len] = cost_tally_entry(tenant, now_s, (unsigned)len, NULL);
+        out[len] = cost_tally_entry(account, now_s, (unsigned)len, NULL);
     }
     struct ledger_ask ask;
     for (unsigned i = 0; i < 2 * LIMIT_UNITS_LEN; i++) { /* It may have had other rules before. */
         const struct limit_rule first = ledger_first_rule((enum limit_unit)(i / 2), i % 2 == 1);
-        (void)ledger_name_budget(LIMIT_TENANT, tenant, &first, now_s, &ask);
+        (void)ledger_name_budget(LIMIT_TENANT, account, &first, now_s, &ask);
         out[len++] = (struct catalog_ledger_entry){ .budget = ask.budget, .ends_s = ask.ends_s };
     }
     for (size_t i = 0; i < rules->len; i++) {
-        if (!ledger_name_budget(LIMIT_TENANT, tenant, &rules->rules[i], now_s, &ask)) {
+        if (!ledger_name_budget(LIMIT_TENANT, account, &rules->rules[i], now_s, &ask)) {
             continue;
         }
         if (rules->rules[i].ordinal > 0) {
@@ -355,8 +389,8 @@ static enum shoal_err reset_usage(struct call *call, struct slice tenant, struct
     }
     forget_usage(call, tenant);
     const bool has_default = own.len == 0 && limiter != NULL;
-    const size_t len = list_budgets(call, tenant, has_default ? limiter_rules(limiter) : &own,
-                                    entries);
+    const size_t len = list_budgets(call, slice_from_str(tenant_account(tenant).text),
+                                    has_default ? limiter_rules(limiter) : &own, entries);
     TRY(directory_read_ledger(d, entries, len, call->ctx.deadline_ns, &call->why));
     for (size_t i = 0; i < len; i++) {
         const struct catalog_ledger_entry *e = &entries[i];

@@ -14,7 +14,7 @@ SHOAL_MUST_CHECK enum shoal_err tenant_create_after_deletion(struct call *call,
                                                              const struct catalog_tenant *tenant,
                                                              bool inherits);
 
-/* Call it after a write that came with a tenant's key. If the tenant was erased while the write was
+/* Call it after a write. If one of the caller's owners was erased while the write was
  * under way, this deletes what it has stored and returns SHOAL_ENOKEY. */
 SHOAL_MUST_CHECK enum shoal_err tenant_undo_late_write(struct call *call);
 

@@ -200,7 +200,8 @@ static enum shoal_err edit_tenant(struct call *call, tenant_edit_fn *edit, const
 }
 
 /* Checks the text of rate limits, and copies it into the call's arena. */
-static enum shoal_err keep_limits(struct call *call, struct slice text, const char **out)
+static enum shoal_err keep_limits(struct call *call, struct slice text, enum limit_kind kind,
+                                  const char **out)
 {
     struct limit_rules rules;
     *out = "";
@@ -210,6 +211,12 @@ static enum shoal_err keep_limits(struct call *call, struct slice text, const ch
     const enum shoal_err rc = limit_rules_parse(text, &rules, &call->why);
     if (rc != SHOAL_OK) {
         return rc == SHOAL_EPARSE ? SHOAL_EVALIDATION : rc;
+    }
+    if (limit_rules_count(&rules, LIMIT_STORED_BYTES)) {
+        TRY(kind == LIMIT_KEY
+                ? err_set(&call->why, SHOAL_EVALIDATION, "limits: only a tenant has stored_bytes")
+                : directory_require(call_directory(call), CLUSTER_0_7, "a limit of stored_bytes",
+                                    &call->why));
     }
     *out = arena_strndup(call->arena, text.data, text.len);
     return *out == NULL ? SHOAL_ENOMEM : SHOAL_OK;
@@ -226,10 +233,12 @@ static enum shoal_err set_members(void *arg, struct catalog_tenant *t, struct er
     TRY(call_zones_warn_of_unknown(edit->call, in->zones));
     t->zones = in->zones.data != NULL ? in->zones.data : t->zones;
     if (in->parent.data != NULL) {
+        TRY(in->parent.len > 0 ? tenant_name_check(in->parent, &edit->call->why) : SHOAL_OK);
         t->parent = arena_strndup(edit->call->arena, in->parent.data, in->parent.len);
         TRY_ALLOC(t->parent);
     }
-    return in->limits.data == NULL ? SHOAL_OK : keep_limits(edit->call, in->limits, &t->limits);
+    return in->limits.data == NULL ? SHOAL_OK
+                                   : keep_limits(edit->call, in->limits, LIMIT_TENANT, &t->limits);
 }
 
 static enum shoal_err create_tenant(struct call *call, const void *request, void *reply)
@@ -237,7 +246,11 @@ static enum shoal_err create_tenant(struct call *call, const void *request, void
     const struct tenant_request *in = request;
     const struct slice name = call->names[0];
     struct catalog_tenant t = { .parent = "", .limits = "" };
-    TRY(catalog_tenant_check_name(name, &call->why));
+    TRY(tenant_name_check(name, &call->why));
+    if (!tenant_name_is_plain(name)) {
+        TRY(directory_require(call_directory(call), CLUSTER_0_7, "a tenant of this name",
+                              &call->why));
+    }
     t.name = arena_strndup(call->arena, name.data, name.len);
     TRY_ALLOC(t.name);
     TRY(set_members(&(struct tenant_edit){ call, request, NULL }, &t, &call->why));
@@ -277,8 +290,9 @@ static enum shoal_err inherit_quotas(struct call *call)
     struct ledger_grant grants[LIMIT_RULES_MAX];
     size_t len = 0;
     for (size_t i = 0; t != NULL && t->rules != NULL && i < t->rules->len; i++) {
-        len += ledger_name_budget(LIMIT_TENANT, call->names[0], &t->rules->rules[i],
-                                  directory_time_s(d, TIME_OF_QUOTAS), &asks[len]);
+        len += ledger_name_budget(LIMIT_TENANT, slice_from_str(tenant_account(call->names[0]).text),
+                                  &t->rules->rules[i], directory_time_s(d, TIME_OF_QUOTAS),
+                                  &asks[len]);
     }
     return len == 0 || directory_version(d) < CLUSTER_0_7
                ? SHOAL_OK
@@ -401,7 +415,7 @@ static enum shoal_err create_key(struct call *call, const void *request, void *r
                        "access: \"manage\" wants all_points, too: a change of a collection "
                        "concerns all who share it");
     }
-    const enum shoal_err rc = keep_limits(call, in->limits, &key->limits);
+    const enum shoal_err rc = keep_limits(call, in->limits, LIMIT_KEY, &key->limits);
     return rc == SHOAL_OK ? edit_tenant(call, add_key, NULL, reply) : rc;
 }
 
