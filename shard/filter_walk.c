@@ -2,6 +2,7 @@
 
 #include "base/json/json_skim.h"
 #include "base/work.h"
+#include "shard/filter/filter_join.h"
 #include "shard/shard_view.h"
 
 #include <assert.h>
@@ -32,10 +33,9 @@ enum shoal_err shard__matches(const struct filter_bound *f, const struct filter_
         rc = rc == SHOAL_ENOMEM ? rc : SHOAL_ECORRUPT;
         return err_prefix(why, rc, "stored payload of point %s", text);
     }
-    const struct json_value root = json_root(doc);
-    *out = filter_matches(f, point, &root);
+    rc = filter_join_matches(f, point, payload, json_root(doc), out, why);
     json_free(doc);
-    return work_status(why);
+    return rc == SHOAL_OK ? work_status(why) : rc;
 }
 
 /* --- candidates ------------------------------------------------------------------------------- */

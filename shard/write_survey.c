@@ -4,6 +4,7 @@
 #include "base/point/hidden_members.h"
 #include "base/work.h"
 #include "shard/filter/filter_audit.h"
+#include "shard/filter/filter_join.h"
 #include "shard/filter_walk.h"
 #include "shard/shard_view.h"
 #include "shard/state/marks.h"
@@ -139,6 +140,7 @@ static enum shoal_err walk(struct write_survey *v, const struct shard_view *view
             rc = add_candidate(v, &seen.id, true, why);
         }
     }
+    v->is_joined = filter_join_is_used(walk.found.bound.join);
     filter_walk_end(&walk);
     return rc == SHOAL_ENOTFOUND ? SHOAL_OK : rc;
 }
@@ -163,6 +165,7 @@ static enum shoal_err evaluate_changed(struct write_survey *v, const struct shar
             rc = shard__is_met(&test, &list[i].id, &p, &list[i].matches, why);
         }
     }
+    v->is_joined = filter_join_is_used(test.bound.join);
     shard__test_end(&test);
     return rc;
 }
@@ -275,8 +278,9 @@ bool write_survey_is_needed(const struct write_survey *v)
         (edits_payloads(op) && op->payloads[0].len > PLAIN_PATCH_BYTES_MAX)) {
         return true;
     }
-    return op->filter != NULL && (filter_weight(op->filter) > FILTER_LIGHT_WEIGHT_MAX ||
-                                  (op->points_len == 0 && !filter_candidates(op->filter, &ids)));
+    return op->filter != NULL &&
+           (filter_weight(op->filter) > FILTER_LIGHT_WEIGHT_MAX || filter_may_join(op->filter) ||
+            (op->points_len == 0 && !filter_candidates(op->filter, &ids)));
 }
 
 static enum shoal_err take_op(struct write_survey *v, struct errbuf *why)
@@ -312,7 +316,8 @@ enum shoal_err write_survey_run(struct write_survey *v, uint64_t deadline_ns, st
     if (is_plain && !is_done && v->revisions_len == 0) {
         TRY(run_pass(v, pass, true, &is_done, why));
     }
-    if (is_plain && is_done) {
+    /* A split repeats the entry on a copy, which may have a point before it has its head. */
+    if (is_plain && is_done && !v->is_joined) {
         return SHOAL_OK;
     }
     /* The entry will not see the writes that were acknowledged before it, so the survey must. */

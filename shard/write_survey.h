@@ -27,6 +27,7 @@
 
 struct write_survey {
     bool is_guarded;  /* The caller sets it: the write is the server's own, and knows of marks. */
+    bool is_joined;   /* The filter has asked the head of a point (filter_join.h). */
     bool is_counted;  /* `matches` is known */
     uint64_t matches; /* points that the filter has chosen */
     bool is_resolved; /* the entry must come from write_survey_encode */

@@ -2,6 +2,7 @@
 
 #include "base/array.h"
 #include "base/work.h"
+#include "shard/filter/filter_join.h"
 #include "shard/filter/filter_tree.h"
 
 #include <assert.h>
@@ -153,6 +154,9 @@ enum shoal_err filter_bind(const struct filter *f, const struct state *s, struct
                          .fields = { .state = s, .txn = txn, .arena = arena },
                          .why = why };
     *out = (struct filter_bound){ .filter = f };
+    if (filter_join_make(f, s, txn, arena, &out->join) != SHOAL_OK) {
+        return no_memory(&b);
+    }
     if (!f->binds) {
         return SHOAL_OK;
     }

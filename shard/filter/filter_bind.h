@@ -8,7 +8,8 @@
  * So what a test means is worked out for each shard, once for many points, and kept beside the
  * filter.
  *
- * Threads: a bound filter is immutable. It lives in the arena and belongs to the transaction. */
+ * Threads: a bound filter is immutable, except for its join. It lives in the arena and belongs to
+ * the transaction. */
 #ifndef SHOAL_SHARD_FILTER_BIND_H
 #define SHOAL_SHARD_FILTER_BIND_H
 

@@ -7,6 +7,7 @@
 
 #include "base/work.h"
 #include "shard/filter/filter_bind.h"
+#include "shard/filter/filter_join.h"
 #include "shard/filter/filter_tree.h"
 #include "shard/filter/filter_verdict.h"
 #include "shard/segment/generation.h"
@@ -52,6 +53,7 @@ static enum shoal_err look_up_path(struct lookup *l, const struct filter_conditi
     if (field != NULL && field_is_filled(field, l->g)) {
         assert(c->kind->look_up != NULL);
         rc = c->kind->look_up(l, c, field, out, why);
+        rc = rc == SHOAL_OK ? verdict__checked(filter__join_verdict(l, field, out, why), why) : rc;
         if (rc != SHOAL_OK) {
             return rc;
         }
@@ -252,7 +254,7 @@ static enum shoal_err note_tenant(struct lookup *l, const struct filter_clause *
         if (rc != SHOAL_OK) {
             return rc;
         }
-        if (field->tenant) {
+        if (field->tenant && !l->has_joined_tenants) {
             field_value_text(field, *text, &out->tenant);
             out->tenants = out->tenant.exact ? field->changed : 0;
         }

@@ -64,8 +64,9 @@ struct lookup {
     const struct filter_bound *bound;
     struct slice nested; /* path of the elements that are asked; empty: whole payloads */
     struct field_finder fields;
-    size_t enough; /* bytes of the arena after which nothing more is looked up */
-    uint64_t rows; /* that there ever were */
+    size_t enough;           /* bytes of the arena after which nothing more is looked up */
+    uint64_t rows;           /* that there ever were */
+    bool has_joined_tenants; /* Some points name their tenant only in their heads. */
     struct filter_found *out;
 };
 

@@ -286,7 +286,7 @@ static enum shoal_err tally_posting(void *arg, const struct posting_seen *seen, 
 {
     struct word_tally *t = arg;
     (void)why;
-    if (!t->traits_only || seen->kind == POSTING_TRAIT) {
+    if (!t->traits_only || seen->kind == POSTING_TRAIT || seen->kind == POSTING_HEAD) {
         tally_one(t, seen->kind, seen->value, seen->code, seen->row);
     }
     return SHOAL_OK;

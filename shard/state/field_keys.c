@@ -3,6 +3,7 @@
 #include "base/bytes.h"
 #include "base/hash.h"
 #include "base/point/point_id.h"
+#include "base/point/shared_member.h"
 #include "shard/field/datetime.h"
 #include "shard/field/geo_cells.h"
 
@@ -343,6 +344,17 @@ static bool see_value(void *arg, struct json_value v)
     return k->rc == SHOAL_OK;
 }
 
+bool field_lies_in_head(const struct json_path *path, struct json_value payload,
+                        struct point_id *head)
+{
+    struct json_value shared;
+    struct json_value own;
+    return slice_is(path->steps[0].key, SHARED_MEMBER) &&
+           json_get(payload, SHARED_MEMBER, &shared) && shared_is_partial(shared, head) &&
+           (path->len == 1 || path->steps[1].kind != JSON_STEP_KEY ||
+            !json_get_slice(shared, path->steps[1].key, &own));
+}
+
 enum shoal_err field_keys_each(const struct field *f, struct json_value payload, field_key_fn *each,
                                void *arg)
 {
@@ -354,5 +366,9 @@ enum shoal_err field_keys_each(const struct field *f, struct json_value payload,
     emit_trait(&k, POSTING_NULL, k.null);
     emit_trait(&k, POSTING_TYPED, k.typed);
     emit_trait(&k, POSTING_ODD, k.odd);
+    struct point_id head;
+    if (k.rc == SHOAL_OK && field_lies_in_head(&f->path, payload, &head)) {
+        return each(arg, POSTING_HEAD, slice_make(head.value.uuid, sizeof(head.value.uuid)), 0);
+    }
     return k.rc;
 }

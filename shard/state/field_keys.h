@@ -59,6 +59,10 @@ uint64_t field_code_moment(int64_t us);
 double field_number_of(uint64_t code);
 int64_t field_moment_of(uint64_t code);
 
+/* Returns whether the payload leaves the path to a head (base/point/shared_member.h). */
+bool field_lies_in_head(const struct json_path *path, struct json_value payload,
+                        struct point_id *head);
+
 /* Calls `each` with all keys of a payload, perhaps with some of them twice. Stops at the first
  * failure. */
 typedef enum shoal_err field_key_fn(void *arg, enum posting_kind kind, struct slice value,

@@ -323,6 +323,12 @@ enum shoal_err postings_files(struct postings *p, uint32_t field, posting_value_
     return each_value(p, field, POSTING_FILE, slice_make(NULL, 0), each, arg, why);
 }
 
+enum shoal_err postings_heads(struct postings *p, uint32_t field, posting_value_fn *each, void *arg,
+                              struct errbuf *why)
+{
+    return each_value(p, field, POSTING_HEAD, slice_make(NULL, 0), each, arg, why);
+}
+
 /* --- all of a field --------------------------------------------------------------------------- */
 
 static enum shoal_err each_of_block(struct slice key, const struct rows_block *b,
