@@ -58,7 +58,7 @@ enum shoal_err write_meter_op_bytes(const struct collection *c, const struct que
             counting.latest = true;
             TRY(query_count(c, &counting, op->filter, &points, why));
         }
-        *out = points * op->payloads[0].len;
+        *out = (points * op->payloads[0].len) + op->patches.len;
         break;
     default: return SHOAL_OK;
     }

@@ -7,6 +7,7 @@
 #include "shard/filter/filter.h"
 #include "shard/log/rlog.h"
 #include "shard/state/payload.h"
+#include "shard/state/payload_edit.h"
 #include "shard/state/state.h"
 
 #include <assert.h>
@@ -122,6 +123,10 @@ static enum shoal_err check_payload(const struct op *op, struct errbuf *why)
         rc = rc == SHOAL_OK ? check_object(patch.payload, why) : rc;
     } else if (op_payloads_len(op->kind, op->points_len) > 0) {
         rc = check_object(op->payloads[0], why);
+    }
+    if (rc == SHOAL_OK && op->patches.len > 0) {
+        struct payload_edit edit;
+        rc = payload_edit_parse(op, &arena, &edit, why);
     }
     arena_release(&arena);
     return rc == SHOAL_OK ? SHOAL_OK : err_prefix(why, rc, "payload");

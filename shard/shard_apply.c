@@ -447,13 +447,15 @@ static enum shoal_err change_payloads(struct applying *a, const struct op *op, s
         return rc;
     }
     for (size_t i = 0; i < t.len; i++) {
-        rc = check_payload(a, &edit, &t.ids[i], why);
+        const struct payload_edit own = payload_edit_of(&edit, &t.ids[i]);
+        rc = check_payload(a, &own, &t.ids[i], why);
         if (rc != SHOAL_OK || is_refused(a)) {
             return rc;
         }
     }
     for (size_t i = 0; i < t.len && !is_enough(a); i++) {
-        rc = change_payload(a, op, &edit, &t, i, why);
+        const struct payload_edit own = payload_edit_of(&edit, &t.ids[i]);
+        rc = change_payload(a, op, &own, &t, i, why);
         if (rc != SHOAL_OK) {
             return rc;
         }

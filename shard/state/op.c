@@ -1,12 +1,13 @@
 /* Encoding of ops, version 2. All numbers little-endian.
  *
  *      0  magic "SHOP"
- *      4  version u8, kind u8, mode u8 (of OP_UPSERT), zero u8
+ *      4  version u8, kind u8, mode u8 (of OP_UPSERT), whether it has patches u8
  *      8  operation id
  *     24  points_len u32, zero u32
  *     32  body bytes u32, rows' bytes u64 (unaligned), zero u32
  *     48  body: ids (kind byte, then 8 or 16 bytes), payload lengths u32 each, payloads one after
- *         the other, filter length u32, filter; the spaces of OP_DELETE_VECTORS u32, or: how many
+ *         the other, filter length u32, filter; if it has patches, their length u32 and they;
+ *         the spaces of OP_DELETE_VECTORS u32, or: how many
  *         spaces u32, and for each its number u32, dim u32, kind u32, a bit for each point whether
  *         it has a vector there, and, where the kind leaves it open, the words u32 of each of
  *         these; zeros up to a multiple of 16
@@ -29,9 +30,10 @@
 
 struct layout {
     uint32_t payloads_len; /* payloads that the kind carries */
-    uint32_t spaces_len;   /* in which any point has a vector */
-    size_t spaces_bytes;   /* what the body says of them */
-    size_t body_len;       /* padding included */
+    bool has_patches;
+    uint32_t spaces_len; /* in which any point has a vector */
+    size_t spaces_bytes; /* what the body says of them */
+    size_t body_len;     /* padding included */
     size_t rows_len;
 };
 
@@ -77,6 +79,9 @@ bool op_is_of_shard(enum op_kind kind)
 static bool shape_fits(const struct op *op)
 {
     if (op->mode > OP_MODE_UPDATE || (op->mode != OP_MODE_UPSERT && op->kind != OP_UPSERT)) {
+        return false;
+    }
+    if (op->patches.len > 0 && op->kind != OP_SET_PAYLOAD) {
         return false;
     }
     if (op_is_of_shard(op->kind)) {
@@ -150,7 +155,8 @@ static enum shoal_err measure(const struct op *op, struct layout *out)
         return rc;
     }
     size_t body = 2 * sizeof(uint32_t) + op->filter_json.len + out->spaces_bytes;
-    bool fits = op->filter_json.len <= RLOG_ENTRY_MAX;
+    bool fits = op->filter_json.len <= RLOG_ENTRY_MAX && op->patches.len <= RLOG_ENTRY_MAX;
+    body += op->patches.len > 0 ? sizeof(uint32_t) + op->patches.len : 0;
     for (uint32_t i = 0; i < op->points_len; i++) {
         body += op->points[i].kind == POINT_ID_NUM ? 9 : 17;
     }
@@ -172,6 +178,7 @@ static void put_header(struct buf *out, const struct op *op, const struct layout
     h[4] = OP_VERSION;
     h[5] = (uint8_t)op->kind;
     h[6] = (uint8_t)op->mode;
+    h[7] = op->patches.len > 0;
     memcpy(h + 8, op->id, OP_ID_LEN);
     bytes_put_le32(h + 24, op->points_len);
     bytes_put_le32(h + 32, (uint32_t)l->body_len);
@@ -240,6 +247,10 @@ static void put_body(struct buf *out, const struct op *op, const struct layout *
     }
     put_u32(out, op->filter_json.len);
     (void)buf_append_slice(out, op->filter_json);
+    if (op->patches.len > 0) {
+        put_u32(out, op->patches.len);
+        (void)buf_append_slice(out, op->patches);
+    }
     put_spaces(out, op, l);
     static const uint8_t zeros[ALIGN];
     assert(l->body_len - (out->len - begin) < ALIGN);
@@ -348,7 +359,7 @@ static enum shoal_err take_header(struct slice bytes, struct op *op, struct layo
                        "operation: encoding %u was written by %s version of the program", h[4],
                        h[4] > OP_VERSION ? "a later" : "an earlier");
     }
-    if (h[4] == 0 || !kind_known(h[5]) || h[6] > OP_MODE_UPDATE || h[7] != 0 ||
+    if (h[4] == 0 || !kind_known(h[5]) || h[6] > OP_MODE_UPDATE || h[7] > 1 ||
         bytes_get_le32(h + 28) != 0 || bytes_get_le32(h + 44) != 0) {
         return corrupt(why, "bad header");
     }
@@ -362,6 +373,7 @@ static enum shoal_err take_header(struct slice bytes, struct op *op, struct layo
         (uint64_t)l->body_len + rows_len != bytes.len - HEADER_LEN) {
         return corrupt(why, "lengths do not fit");
     }
+    l->has_patches = h[7] == 1;
     l->rows_len = (size_t)rows_len;
     l->payloads_len = op_payloads_len(op->kind, op->points_len);
     return SHOAL_OK;
@@ -456,6 +468,11 @@ static enum shoal_err take_body(struct slice body, struct slice rows, const stru
     op->payloads = payloads;
     size_t filter_len = take_u32(&c);
     op->filter_json = slice_make(take(&c, filter_len), filter_len);
+    if (l->has_patches) {
+        const size_t len = take_u32(&c);
+        op->patches = slice_make(take(&c, len), len);
+        c.failed = c.failed || len == 0;
+    }
     const enum shoal_err rc = take_vectors(&c, rows, arena, op, why);
     if (rc != SHOAL_OK) {
         return rc;

@@ -17,11 +17,15 @@ struct payload_edit {
     struct slice whole;         /* OP_OVERWRITE_PAYLOAD */
     struct payload_keys *keys;  /* OP_DELETE_PAYLOAD */
     struct payload_patch patch; /* OP_SET_PAYLOAD, OP_MERGE_PAYLOAD */
+    struct point_patch *own;    /* for the points of op.patches, by their ids */
+    size_t own_len;
 };
 
 /* `op` is one of the payload kinds. Errors as payload_keys_parse and payload_patch_parse. */
 SHOAL_MUST_CHECK enum shoal_err payload_edit_parse(const struct op *op, struct arena *arena,
                                                    struct payload_edit *out, struct errbuf *why);
+/* Returns the edit of one point. */
+struct payload_edit payload_edit_of(const struct payload_edit *edit, const struct point_id *id);
 /* Whether the text before matters. */
 bool payload_edit_reads(const struct payload_edit *edit);
 /* Whether the payload would have `len_max` bytes at most: else the edit must not be run. Any other

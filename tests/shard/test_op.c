@@ -68,6 +68,7 @@ static void assert_same(const struct op *a, const struct op *b)
         }
     }
     assert_true(slice_equal(a->filter_json, b->filter_json));
+    assert_true(slice_equal(a->patches, b->patches));
 }
 
 static void test_upsert_comes_back(void **state)
@@ -111,6 +112,10 @@ static void test_other_kinds_come_back(void **state)
         { .kind = OP_DELETE, .points_len = 1, .points = &id },
         { .kind = OP_DELETE, .filter_json = SLICE_LIT("{}") },
         { .kind = OP_SET_PAYLOAD, .points_len = 1, .points = &id, .payloads = &payload },
+        { .kind = OP_SET_PAYLOAD,
+          .filter_json = SLICE_LIT("{}"),
+          .payloads = &payload,
+          .patches = SLICE_LIT("{\"7\":{\"k\":1}}") },
         { .kind = OP_MERGE_PAYLOAD, .points_len = 1, .points = &id, .payloads = &below },
         { .kind = OP_OVERWRITE_PAYLOAD, .filter_json = SLICE_LIT("{}"), .payloads = &payload },
         { .kind = OP_DELETE_PAYLOAD, .points_len = 1, .points = &id, .payloads = &keys },
