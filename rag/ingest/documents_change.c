@@ -1,119 +1,378 @@
 #include "rag/ingest/documents_change.h"
 
+#include "base/array.h"
+#include "base/json/json_body.h"
 #include "base/json/json_literal.h"
+#include "base/point/hidden_members.h"
 #include "base/scope.h"
+#include "query/readers.h"
 #include "rag/ingest/documents_write.h"
+#include "server/directory/directory_version.h"
+#include "server/documents/payload.h"
+#include "server/gateway/gateway_config.h"
 
-#define UNITS_MAX 32 /* in one op */
+#define GROUP_MAX 32 /* documents whose heads are read together */
+/* An op takes no further document once the patches of its heads have so many bytes. */
+#define HEAD_PATCHES_BYTES (4U << 20)
 
-struct units_change {
-    const struct documents_request *request;
-    struct slice document; /* of which the key is a further part; empty: the keys are documents */
-    struct slice keys[UNITS_MAX];
-    uint32_t parts[UNITS_MAX]; /* that each head knows of; 0: it is not there */
-    size_t len;
+/* One document in one try. */
+struct change_plan {
+    const struct documents_head *head;
+    struct document_outcome *outcome;
+    struct slice for_all, for_head; /* JSON objects */
+    uint64_t version;
+    bool is_alone; /* It is large, or another's conflict must not leave its outcome open. */
 };
+
+struct change_group {
+    const struct documents_request *request;
+    size_t first, len; /* in the request */
+    struct document_outcome *outcomes;
+    bool is_done[GROUP_MAX];
+    bool is_scattered[GROUP_MAX];
+    uint64_t tried[GROUP_MAX]; /* the version that an op was to give; 0: none */
+    bool heads_differ;         /* All shards can give a head a patch of its own. */
+};
+
+/* --- plans ------------------------------------------------------------------------------------ */
 
 static struct slice or_null(struct slice json)
 {
-    return json.len == 0 || slice_is(json, DOCUMENT_EVERYBODY) ? SLICE_LIT("null") : json;
+    return json.len == 0 ? SLICE_LIT("null") : json;
 }
 
-/* Makes the members to set in a unit's payloads; they are empty if it needs none. A part copies the
- * metadata of its document's head, so that the last of two changes wins in all parts. */
-static enum shoal_err make_patch(struct documents_writer *w, const struct units_change *change,
-                                 const struct documents_head *head, struct slice *out,
-                                 struct errbuf *why)
+static struct slice stored_readers(struct slice given)
 {
-    struct documents_head next = *head;
-    const struct document_metadata *m = &next.metadata;
-    if (change->request->metadata.len == 0) {
-        return documents_blank(or_null(change->request->readers), &w->scratch, out);
+    return slice_is(given, DOCUMENT_EVERYBODY) ? SLICE_LIT("")
+           : slice_is(given, "[]")             ? SLICE_LIT(READERS_NOBODY)
+                                               : given;
+}
+
+static bool is_new(struct slice given, struct slice stored)
+{
+    return given.len > 0 && !slice_equal(given, stored);
+}
+
+static enum shoal_err check(const struct documents_writer *w, const struct document_in *d,
+                            const struct documents_head *head, struct errbuf *why)
+{
+    if (d->problem != NULL) {
+        return err_pass(why, d->problem);
     }
-    if (change->document.len > 0) {
-        TRY(documents_read_heads(w, &change->document, 1, &next, why));
-    } else {
-        const enum shoal_err rc = documents_metadata_change(change->request, &w->scratch,
-                                                            &next.metadata);
-        TRY(rc == SHOAL_ETOOBIG
-                ? err_set(why, rc, "metadata: `%.*s` would have over %u bytes",
-                          (int)head->document.len, head->document.data, DOCUMENT_METADATA_MAX)
-                : rc);
+    TRY(documents_check_version(d, head, why));
+    if (!head->is_there) {
+        return d->is_update ? err_set(why, SHOAL_ENOTFOUND, "no document `%.*s` is stored",
+                                      (int)d->id.len, d->id.data)
+                            : SHOAL_OK;
     }
-    *out = SLICE_LIT("");
-    return change->document.len == 0 && slice_equal(m->all, head->metadata.all) &&
-                   slice_equal(m->given_fields, head->metadata.given_fields)
+    TRY(document_check_lengths(d, why));
+    if (is_new(d->title, head->title)) {
+        return err_refuse(why, "title: it is embedded with each passage, so give the text as well");
+    }
+    return d->expires_at == 0 && d->set.len == 0 && !d->has_if_version
                ? SHOAL_OK
-               : JSON_BUILD_IN(&w->scratch, out, KV_RAW("metadata", or_null(m->all)),
-                               KV_RAW(DOCUMENT_GIVEN_FIELDS, or_null(m->given_fields)));
+               : directory_require(gateway_parts(w->batch->gateway)->directory, CLUSTER_0_7,
+                                   "expires_at, set or if_version", why);
 }
 
-/* Neighbours that get the same members share an op. */
-static enum shoal_err change_units(struct documents_writer *w, void *arg, struct errbuf *why)
+static enum shoal_err put_metadata(const struct change_group *group, const struct document_in *d,
+                                   const struct documents_head *head, struct arena *arena,
+                                   struct json_writer *for_all, struct json_writer *for_head,
+                                   struct errbuf *why)
 {
-    struct units_change *change = arg;
-    struct documents_head heads[UNITS_MAX];
-    struct slice patches[UNITS_MAX];
-    size_t found = 0;
-    TRY(documents_read_heads(w, change->keys, change->len, heads, why));
-    for (size_t i = 0; i < change->len; i++) {
-        change->parts[i] = heads[i].is_there ? heads[i].parts : 0;
-        if (heads[i].is_there) {
-            TRY(make_patch(w, change, &heads[i], &patches[found], why));
-            heads[found] = heads[i];
-            found += patches[found].len > 0;
-        }
+    struct document_metadata next = head->metadata;
+    bool is_changed = false;
+    const enum shoal_err changed = documents_metadata_change(d->metadata, group->request->replaces,
+                                                             arena, &next, &is_changed);
+    TRY(changed == SHOAL_ETOOBIG
+            ? err_set(why, changed, "metadata: `%.*s` would have over %u bytes", (int)d->id.len,
+                      d->id.data, DOCUMENT_METADATA_MAX)
+            : changed);
+    if (!is_changed) {
+        return SHOAL_OK;
     }
-    for (size_t first = 0, end = 1; first < found; first = end++) {
-        while (end < found && slice_equal(patches[end], patches[first])) {
-            end++;
-        }
-        TRY(documents_set_in_units(w, heads + first, end - first, patches[first], why));
+    struct slice of_chunks = next.all;
+    TRY(group->heads_differ ? documents_chunk_metadata(next.all, &head->id, arena, &of_chunks)
+                            : SHOAL_OK);
+    json_member_raw(for_all, "metadata", or_null(of_chunks));
+    JSON_ADD(for_head, KV_IF(!slice_equal(of_chunks, next.all), KV_RAW("metadata", next.all)),
+             KV_RAW(DOCUMENT_GIVEN_FIELDS, or_null(next.given_fields)));
+    return SHOAL_OK;
+}
+
+/* Leaves plan->version 0 if nothing changes. */
+static enum shoal_err make_plan(struct documents_writer *w, const struct change_group *group,
+                                const struct document_in *d, uint64_t now_ns,
+                                struct change_plan *plan, struct errbuf *why)
+{
+    const struct documents_head *head = plan->head;
+    const struct slice readers = stored_readers(d->readers);
+    const uint64_t expires_at = d->expires_at == DOCUMENT_NEVER ? 0 : d->expires_at;
+    char expiry[JSON_TIME_MAX];
+    SCOPED(buf_release) struct buf all_text = { 0 };
+    SCOPED(buf_release) struct buf head_text = { 0 };
+    struct json_writer for_all;
+    struct json_writer for_head;
+    TRY(check(w, d, head, why));
+    if (!head->is_there) {
+        return SHOAL_OK;
+    }
+    json_begin_body(&for_all, &all_text, w->scratch.max);
+    json_begin_body(&for_head, &head_text, w->scratch.max);
+    TRY(d->metadata.len > 0 ? put_metadata(group, d, head, &w->scratch, &for_all, &for_head, why)
+                            : SHOAL_OK);
+    json_print_time(expires_at, expiry);
+    JSON_ADD(&for_all,
+             KV_IF(d->readers.len > 0 && !slice_equal(readers, head->readers),
+                   KV_RAW(READERS_MEMBER, or_null(readers))),
+             KV_IF(d->expires_at > 0 && expires_at != head->expires_at,
+                   KV(EXPIRES_MEMBER, expires_at > 0 ? expiry : NULL)),
+             KV_IF(is_new(d->source, head->source), KV(PAYLOAD_SOURCE, d->source)));
+    JSON_ADD(&for_head, KV_IF(is_new(d->set, head->set), KV(DOCUMENT_SET_MEMBER, d->set)));
+    if (all_text.len + head_text.len > 2 * strlen("{")) {
+        plan->version = documents_next_version(head, now_ns);
+        documents_put_version(&for_head, plan->version);
+    }
+    json_end_object(&for_all);
+    json_end_object(&for_head);
+    TRY(buf_keep(&all_text, &w->scratch, &plan->for_all));
+    TRY(buf_keep(&head_text, &w->scratch, &plan->for_head));
+    return group->heads_differ
+               ? SHOAL_OK
+               : documents_merge(plan->for_head, plan->for_all, &w->scratch, &plan->for_all);
+}
+
+/* --- ops -------------------------------------------------------------------------------------- */
+
+struct point_list {
+    struct point_id *ids;
+    size_t len, cap;
+};
+
+static enum shoal_err add_points(struct point_list *l, const struct documents_head *first,
+                                 struct arena *arena)
+{
+    return ARRAY_SPLICE(arena, l->ids, l->len, &l->cap, l->len, first->points, first->points_len);
+}
+
+/* A part does not change while it has its revision, so the head's guard covers its ids. */
+static enum shoal_err add_parts(struct documents_writer *w, const struct documents_head *head,
+                                struct point_list *l, struct errbuf *why)
+{
+    SCOPED(arena_release) struct arena arena = arena_make(w->scratch.max);
+    struct query_context ctx = w->ctx;
+    ctx.arena = &arena;
+    for (uint32_t number = 1; number < head->revisions_len; number++, arena_reset(&arena)) {
+        struct documents_head part;
+        TRY(documents_head_fetch_part(w->collection, &ctx, head, number, &part, why));
+        TRY(add_points(l, &part, &w->scratch));
     }
     return SHOAL_OK;
 }
 
-static enum shoal_err change_documents(struct documents_writer *w, struct units_change *change,
-                                       uint64_t *changed, struct errbuf *why)
+/* Selects the points that the plans change. They all have the same `for_all`. */
+static enum shoal_err select_points(struct documents_writer *w, const struct change_plan *plans,
+                                    size_t len, const struct filter **out, struct errbuf *why)
 {
-    enum shoal_err rc = documents_retry(w, change_units, change, why);
-    for (size_t i = 0; rc == SHOAL_OK && i < change->len; i++) {
-        *changed += change->parts[i] > 0;
-        for (uint32_t part = 1; rc == SHOAL_OK && part < change->parts[i]; part++) {
-            struct units_change one = { change->request, change->keys[i], .len = 1 };
-            one.keys[0] = documents_key(change->keys[i], part, w->batch->ctx->arena);
-            rc = one.keys[0].data == NULL ? SHOAL_ENOMEM
-                                          : documents_retry(w, change_units, &one, why);
+    struct point_list l = { .len = 0 };
+    for (const struct change_plan *p = plans; p < plans + len; p++) {
+        TRY(ARRAY_PUSH(&w->scratch, l.ids, l.len, &l.cap, p->head->id));
+        if (!slice_is(p->for_all, "{}")) {
+            TRY(add_points(&l, p->head, &w->scratch));
+            TRY(add_parts(w, p->head, &l, why));
         }
     }
-    return rc;
+    return filter_has_id(l.ids, l.len, &w->scratch, out);
+}
+
+static enum shoal_err write_plans(struct documents_writer *w, const struct change_plan *plans,
+                                  size_t len, bool heads_differ, struct errbuf *why)
+{
+    struct op op = { .kind = OP_SET_PAYLOAD, .payloads = &plans->for_all };
+    struct shard_guard guards[GROUP_MAX];
+    struct query_written written;
+    SCOPED(buf_release) struct buf patches = { 0 };
+    struct json_writer json;
+    json_begin_body(&json, &patches, w->scratch.max);
+    for (size_t i = 0; i < len; i++) {
+        char id[POINT_ID_TEXT_MAX];
+        (void)point_id_print(&plans[i].head->id, id);
+        json_member_raw(&json, id, plans[i].for_head);
+        guards[i] = (struct shard_guard){ plans[i].head->id, plans[i].head->version };
+    }
+    json_end_object(&json);
+    TRY(patches.failed);
+    op.patches = heads_differ ? buf_slice(&patches) : op.patches;
+    TRY(select_points(w, plans, len, &op.filter, why));
+    const struct rand_source *r = gateway_rand(w->batch->gateway);
+    r->fill(r->arg, op.id, sizeof(op.id));
+    return query_write_guarded(w->collection, &w->ctx, &op, guards, len, &written, why);
+}
+
+/* Returns how many of the plans share an op with the first. */
+static size_t count_alike(const struct change_plan *plans, size_t len)
+{
+    size_t bytes = plans->for_head.len;
+    size_t alike = 1;
+    while (alike < len && !plans->is_alone && !plans[alike].is_alone &&
+           bytes < HEAD_PATCHES_BYTES && slice_equal(plans[alike].for_all, plans->for_all)) {
+        bytes += plans[alike++].for_head.len;
+    }
+    return alike;
+}
+
+/* While a cluster is upgraded, the parts of a large document lie in any shard. They follow their
+ * head, also one that an earlier request has changed before it failed. */
+static enum shoal_err change_scattered_parts(struct documents_writer *w, void *id,
+                                             struct errbuf *why)
+{
+    struct documents_head head;
+    struct slice patch;
+    TRY(documents_read_heads(w, id, 1, &head, why));
+    TRY(JSON_BUILD_IN(&w->scratch, &patch, KV_RAW("metadata", or_null(head.metadata.all)),
+                      KV_RAW(DOCUMENT_GIVEN_FIELDS, or_null(head.metadata.given_fields)),
+                      KV_RAW(READERS_MEMBER, or_null(head.readers)),
+                      KV_IF(head.source.len > 0, KV(PAYLOAD_SOURCE, head.source))));
+    for (uint32_t number = 1; head.revisions_len == 0 && number < head.parts; number++) {
+        struct documents_head part;
+        TRY(documents_head_fetch_part(w->collection, &w->ctx, &head, number, &part, why));
+        const struct change_plan plan = { .head = &part, .for_all = patch, .for_head = patch };
+        TRY(part.is_there ? write_plans(w, &plan, 1, false, why) : SHOAL_OK);
+    }
+    return SHOAL_OK;
+}
+
+/* --- requests --------------------------------------------------------------------------------- */
+
+static bool is_refusal(enum shoal_err rc)
+{
+    return rc == SHOAL_EINVAL || rc == SHOAL_EVALIDATION || rc == SHOAL_ECONFLICT ||
+           rc == SHOAL_ENOTFOUND || rc == SHOAL_ETOOBIG || rc == SHOAL_EPARSE ||
+           rc == SHOAL_EDENIED;
+}
+
+static enum shoal_err skip(struct documents_writer *w, enum shoal_err code,
+                           struct document_outcome *outcome, struct errbuf *why)
+{
+    const char *text = err_why(why, code);
+    outcome->version = 0;
+    outcome->code = err_word(code);
+    TRY_ALLOC(outcome->error = arena_strndup(w->batch->ctx->arena, text, strlen(text)));
+    err_clear(why);
+    return SHOAL_OK;
+}
+
+/* An op goes to several shards, and some may apply it while the guards of others fail. */
+static enum shoal_err change_group(struct documents_writer *w, void *arg, struct errbuf *why)
+{
+    struct change_group *group = arg;
+    const struct document_in *list = group->request->list + group->first;
+    const uint64_t now_ns = clock_wall_ns(w->ctx.clock);
+    struct slice ids[GROUP_MAX];
+    struct documents_head heads[GROUP_MAX];
+    struct change_plan plans[GROUP_MAX];
+    size_t len = 0;
+    for (size_t i = 0; i < group->len; i++) {
+        ids[i] = list[i].id;
+    }
+    TRY(documents_read_heads(w, ids, group->len, heads, why));
+    for (size_t i = 0; i < group->len; i++) {
+        struct document_outcome *outcome = &group->outcomes[i];
+        if (group->is_done[i] || (heads[i].is_there && !list[i].has_if_version &&
+                                  heads[i].record_version == group->tried[i])) {
+            continue;
+        }
+        *outcome = (struct document_outcome){ .id = ids[i], .change = DOCUMENT_UNCHANGED };
+        outcome->version = heads[i].is_there ? heads[i].record_version : 0;
+        group->is_scattered[i] = heads[i].parts > 1 && heads[i].revisions_len == 0;
+        plans[len] = (struct change_plan){
+            &heads[i], outcome, .is_alone = list[i].has_if_version || heads[i].parts > 1
+        };
+        const enum shoal_err planned = make_plan(w, group, &list[i], now_ns, &plans[len], why);
+        TRY(group->request->skip_errors && is_refusal(planned) ? skip(w, planned, outcome, why)
+                                                               : planned);
+        len += planned == SHOAL_OK && plans[len].version > 0;
+    }
+    for (size_t at = 0, alike = 0; at < len; at += alike) {
+        alike = count_alike(plans + at, len - at);
+        for (const struct change_plan *p = plans + at; p < plans + at + alike; p++) {
+            p->outcome->change = DOCUMENT_REPLACED;
+            p->outcome->version = group->tried[p->head - heads] = p->version;
+        }
+        TRY(write_plans(w, plans + at, alike, group->heads_differ, why));
+        for (const struct change_plan *p = plans + at; p < plans + at + alike; p++) {
+            group->is_done[p->head - heads] = true;
+        }
+    }
+    return SHOAL_OK;
+}
+
+/* A group has no id twice, so that a later entry builds on the earlier one. */
+static size_t count_group(const struct document_in *list, size_t len)
+{
+    for (size_t end = 1; end < len && end < GROUP_MAX; end++) {
+        for (size_t i = 0; i < end; i++) {
+            if (slice_equal(list[i].id, list[end].id)) {
+                return end;
+            }
+        }
+    }
+    return len < GROUP_MAX ? len : GROUP_MAX;
 }
 
 enum shoal_err documents_change(struct gateway *g, struct strict_request r,
                                 const struct documents_request *request,
-                                const uint8_t op_id[OP_ID_LEN], uint64_t *changed)
+                                const uint8_t op_id[OP_ID_LEN], struct documents_stored *out)
 {
-    struct documents_batch b = { .gateway = g, .request = r, .ctx = r.ctx };
-    struct units_change change = { .request = request };
-    struct documents_writer w;
-    *changed = 0;
+    const struct documents_batch b = {
+        .gateway = g, .request = r, .ctx = r.ctx, .collection = r.collection, .op_id = op_id
+    };
+    const struct op cost = { .kind = OP_SET_PAYLOAD, .points_len = (uint32_t)request->len };
+    *out = (struct documents_stored){ .len = request->len };
     if (r.collection->wants_key || r.collection->groups_len > 1) {
-        return err_set(r.why, SHOAL_EINVAL, "shard_key: %s are set under one key at a time",
-                       request->metadata.len > 0 ? "metadata" : "readers");
+        return err_refuse(r.why, "shard_key: documents are changed under one key at a time");
     }
-    if (documents_prepare_delete(request, r.ctx->arena, &b.in) != SHOAL_OK) {
-        return SHOAL_ENOMEM;
-    }
-    const struct op cost = { .kind = OP_SET_PAYLOAD, .points_len = (uint32_t)b.in.len };
-    enum shoal_err rc = strict_hold_updates(r, &cost, 1);
+    TRY_ALLOC(out->list = arena_array(r.ctx->arena, out->len, sizeof(*out->list)));
+    TRY(strict_hold_updates(r, &cost, 1));
+    __attribute__((cleanup(documents_writer_release))) struct documents_writer w;
     documents_writer_init(&w, &b, r.collection, op_id);
-    for (size_t i = 0; rc == SHOAL_OK && i < b.in.len; i++) {
-        change.keys[change.len++] = b.in.list[i].id;
-        if (change.len == UNITS_MAX || i + 1 == b.in.len) {
-            rc = change_documents(&w, &change, changed, r.why);
-            change.len = 0;
+    for (size_t first = 0; first < request->len;) {
+        struct change_group group = {
+            .request = request,
+            .first = first,
+            .len = count_group(request->list + first, request->len - first),
+            .outcomes = out->list + first,
+            .heads_differ = directory_version(gateway_parts(g)->directory) >= CLUSTER_0_7,
+        };
+        TRY(documents_retry(&w, change_group, &group, r.why));
+        for (size_t i = 0; i < group.len; i++) {
+            if (group.is_scattered[i] && group.outcomes[i].version > 0) {
+                TRY(documents_retry(&w, change_scattered_parts, &group.outcomes[i].id, r.why));
+            }
         }
+        first += group.len;
     }
-    documents_writer_release(&w);
-    return rc;
+    return SHOAL_OK;
+}
+
+enum shoal_err documents_change_alike(struct gateway *g, struct strict_request r,
+                                      const struct documents_request *request,
+                                      const uint8_t op_id[OP_ID_LEN], uint64_t *found)
+{
+    struct documents_in in;
+    struct documents_stored changed;
+    TRY(documents_prepare_delete(request, r.ctx->arena, &in));
+    for (size_t i = 0; i < in.len; i++) {
+        in.list[i].readers = request->readers;
+        in.list[i].metadata = request->metadata;
+    }
+    struct documents_request each = *request;
+    each.list = in.list;
+    each.len = in.len;
+    TRY(documents_change(g, r, &each, op_id, &changed));
+    *found = 0;
+    for (size_t i = 0; i < changed.len; i++) {
+        *found += changed.list[i].version > 0;
+    }
+    return SHOAL_OK;
 }

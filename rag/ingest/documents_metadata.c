@@ -1,5 +1,6 @@
 #include "rag/ingest/documents_metadata.h"
 
+#include "base/hash.h"
 #include "base/json/json_body.h"
 #include "base/order.h"
 #include "base/point/shared_member.h"
@@ -125,20 +126,53 @@ enum shoal_err documents_metadata_next(const struct document_in *d,
     return documents_merge(d->metadata, given, arena, &out->all);
 }
 
-enum shoal_err documents_metadata_change(const struct documents_request *request,
-                                         struct arena *arena, struct document_metadata *m)
+/* The sum does not depend on the order of the members. */
+static enum shoal_err digest_members(struct slice object, uint64_t sum[2])
+{
+    SCOPED(json_free) struct json_doc *doc = NULL;
+    SCOPED(buf_release) struct buf value = buf_make(SIZE_MAX / 2);
+    struct json_value v;
+    struct slice key;
+    sum[0] = sum[1] = 0;
+    TRY(payload_parse(object, &doc));
+    for (struct json_iter it = json_iter(json_root(doc)); json_next(&it, &key, &v);) {
+        buf_reset(&value);
+        TRY(json_print(v, &value));
+        for (uint64_t i = 0; i < 2; i++) {
+            sum[i] += hash64_seeded(value.data, value.len, hash64_seeded(key.data, key.len, i));
+        }
+    }
+    return SHOAL_OK;
+}
+
+static enum shoal_err note_difference(struct slice a, struct slice b, bool *differ)
+{
+    uint64_t of_a[2];
+    uint64_t of_b[2];
+    if (!*differ && !slice_equal(a, b)) {
+        TRY(digest_members(a, of_a));
+        TRY(digest_members(b, of_b));
+        *differ = memcmp(of_a, of_b, sizeof(of_a)) != 0;
+    }
+    return SHOAL_OK;
+}
+
+enum shoal_err documents_metadata_change(struct slice change, bool replaces, struct arena *arena,
+                                         struct document_metadata *m, bool *is_changed)
 {
     const struct slice none = SLICE_LIT("");
-    const struct slice change = request->metadata;
+    const struct document_metadata before = *m;
     struct slice values;
     struct slice names;
     TRY(choose(change, FIELDS_NOT_NULL, none, arena, &values));
     TRY(choose(values, FIELDS_AS_NAMES, none, arena, &names));
-    TRY(choose(request->replaces ? none : m->given_fields, FIELDS_OTHERS, change, arena,
-               &m->given_fields));
+    TRY(choose(replaces ? none : m->given_fields, FIELDS_OTHERS, change, arena, &m->given_fields));
     TRY(documents_merge(m->given_fields, names, arena, &m->given_fields));
-    TRY(choose(request->replaces ? none : m->all, FIELDS_OTHERS, change, arena, &m->all));
+    TRY(choose(replaces ? none : m->all, FIELDS_OTHERS, change, arena, &m->all));
     TRY(documents_merge(m->all, values, arena, &m->all));
     TRY(documents_merge(m->file, m->all, arena, &m->all));
+    *is_changed = false;
+    TRY(note_difference(before.all, m->all, is_changed));
+    TRY(note_difference(before.given_fields, m->given_fields, is_changed));
     return m->all.len > DOCUMENT_METADATA_MAX + m->file.len ? SHOAL_ETOOBIG : SHOAL_OK;
 }

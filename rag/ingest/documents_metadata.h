@@ -40,9 +40,11 @@ SHOAL_MUST_CHECK enum shoal_err documents_metadata_next(const struct document_in
                                                         const struct document_metadata *stored,
                                                         struct arena *arena,
                                                         struct document_metadata *out);
-/* Gives the fields of the request's `metadata`, and takes back those that are null there. */
-SHOAL_MUST_CHECK enum shoal_err documents_metadata_change(const struct documents_request *request,
+/* Gives the fields of `change`, and takes back those that are null there; with `replaces` also all
+ * others. The order of the fields alone is no change. */
+SHOAL_MUST_CHECK enum shoal_err documents_metadata_change(struct slice change, bool replaces,
                                                           struct arena *arena,
-                                                          struct document_metadata *m);
+                                                          struct document_metadata *m,
+                                                          bool *is_changed);
 
 #endif
