@@ -13,7 +13,6 @@ from . import _download, _library
 from ._arrays import to_json
 from ._connection import FILE, Connection, reading
 from ._library import Events, Why, check, lib
-from ._missed_keys import warn_if_nothing_matched
 from .errors import Canceled, Error, InvalidRequest, NotFound, Unavailable
 from .results import Answer, Passages
 
@@ -44,19 +43,14 @@ class AnswerStream(Iterator[str]):
         body, flags = to_json(request), POLL | TRACE * trace
 
         def ask(connection: Connection, collection: str, tell: Callable[[Event], bool]) -> None:
-            seen: dict[str, Any] = {}
-
             def on_event(_: object, text: bytes | None) -> bool:
                 if text is None:
                     return not _library.is_canceled()
-                event = json.loads(text.decode(errors="replace"))
-                seen.update(event)
-                return tell(event)
+                return tell(json.loads(text.decode(errors="replace")))
 
             callback, name, why = _library.OnAnswer(on_event), collection.encode(), Why()
             with _explained(connection, collection), reading(connection, partial) as handle:
                 check(lib.shoal_ask(handle, name, body, flags, callback, None, why), why)
-            warn_if_nothing_matched(connection, collection, request.get("filter"), seen)
 
         def run(tell: Callable[[Event], bool]) -> tuple[str, ...]:
             connection, collection = connect()

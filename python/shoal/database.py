@@ -30,7 +30,6 @@ from ._connection import Connection, reading
 from ._documents import DocumentWriting, _key, _parts
 from ._erasure import DocumentErasure, TenantErasure
 from ._library import Why, check, interruptible, lib, text
-from ._missed_keys import warn_if_nothing_matched
 from ._opening import connect
 from ._reading import DocumentReading
 from ._rollouts import EmbedderChanges, Rollouts
@@ -95,9 +94,7 @@ class Collection(EmbedderChanges, DocumentErasure, DocumentReading, DocumentWrit
             filter = _filters.for_documents(filter) if root else _filters.for_points(filter)
             body = {**body, "filter": filter}
         with _explained(connection, self.name):
-            result = connection.call(method, path, body)
-        warn_if_nothing_matched(connection, self.name, filter, result)
-        return result
+            return connection.call(method, path, body)
 
     # --- documents ---
 

@@ -1,4 +1,5 @@
 #include "rag/answer/neighbours.h"
+#include "rag/retrieve/passage_metadata.h"
 
 enum shoal_err neighbours_find(const struct answer_search *s, const struct passage *p,
                                bool from_start, struct neighbours *out, struct errbuf *why)
@@ -34,6 +35,7 @@ enum shoal_err neighbours_find(const struct answer_search *s, const struct passa
         struct passage *own = &out->found->list[out->found->len++];
         bool is_passage = false;
         rc = passage_read(s->collection, &hit, arena, own, &is_passage);
+        passage_borrow_metadata(own, p);
         own->relevance = p->relevance;
         own->is_by_words = p->is_by_words;
         rc = rc == SHOAL_OK ? passage_set_parts(own, arena) : rc;

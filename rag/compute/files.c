@@ -7,6 +7,7 @@
 #include "rag/compute/file_question.h"
 #include "rag/compute/grep.h"
 #include "rag/ingest/documents_named.h"
+#include "rag/retrieve/passage_metadata.h"
 #include "server/documents/payload.h"
 #include "text/literal.h"
 #include "text/sentence.h"
@@ -273,9 +274,14 @@ enum shoal_err files_answer(const struct compute_request *r, struct passages *fo
         (f.len == 0 && asked.subject != 0 && (!is_literal || is_partial || !has_searched))) {
         return rc; /* A search may still find the subject in other words. */
     }
+    qsort(f.list, f.len, sizeof(*f.list), compare_names);
+    rc = passages_complete_metadata(r->collection, r->ctx, NULL, f.list,
+                                    f.len < SHOWN_MAX ? f.len : SHOWN_MAX, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
     struct buf text;
     buf_init(&text, TEXT_BYTES_MAX);
-    qsort(f.list, f.len, sizeof(*f.list), compare_names);
     put_files(&q, &asked, &f, count, found, out, &text);
     r->provenance->covers_all = true;
     out->confidence = (asked.is_in_doubt && !is_literal) || m.drops_words || is_partial

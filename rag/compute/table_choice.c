@@ -3,6 +3,7 @@
 #include "rag/calibration_tables.h"
 #include "rag/compute/table_types.h"
 #include "rag/parts.h"
+#include "rag/retrieve/passage_metadata.h"
 #include "rag/tables/sql_name.h"
 #include "server/gateway/gateway_config.h"
 #include "text/table_block.h"
@@ -340,5 +341,7 @@ enum shoal_err table_choice_passage(const struct table_search *s, const struct t
     p.relevance = out->relevance;
     p.is_by_words = out->is_by_words;
     *out = is_passage ? p : *out;
-    return rc;
+    struct query_context lasting = *s->scope.ctx;
+    lasting.arena = s->arena;
+    return rc == SHOAL_OK ? passages_complete_metadata(part, &lasting, NULL, out, 1, s->why) : rc;
 }

@@ -110,9 +110,11 @@ enum shoal_err context_add_piece(struct context_text *c, const struct piece *p)
         c->left_out++;
         return SHOAL_OK;
     }
-    TRY(measure(c, *p, &scratch, &tokens));
-    return tokens <= c->tokens_max ? print(c, *p, tokens, &scratch)
-                                   : print_cut(c, p, SLICE_LIT(""), SLICE_LIT(""));
+    struct piece whole = *p;
+    TRY(passages_complete_metadata(c->collection, c->ctx, &c->passages, &whole.head, 1, c->why));
+    TRY(measure(c, whole, &scratch, &tokens));
+    return tokens <= c->tokens_max ? print(c, whole, tokens, &scratch)
+                                   : print_cut(c, &whole, SLICE_LIT(""), SLICE_LIT(""));
 }
 
 /* --- documents -------------------------------------------------------------------------------- */

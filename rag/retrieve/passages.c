@@ -510,7 +510,9 @@ enum shoal_err passages_find(struct gateway *g, const struct collection *c,
     for (size_t i = 0; rc == SHOAL_OK && !q->skips_parts && i < out->len; i++) {
         rc = passage_set_parts(&out->list[i], ctx->arena);
     }
-    return rc;
+    return rc != SHOAL_OK || q->defers_metadata
+               ? rc
+               : passages_complete_metadata(c, ctx, NULL, out->list, out->len, why);
 }
 
 size_t passages_bring_forward(struct passages *found, size_t to, const struct passage *passage)

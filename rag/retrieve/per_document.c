@@ -2,6 +2,7 @@
 
 #include "base/scope.h"
 #include "query/own.h"
+#include "rag/retrieve/passage_metadata.h"
 #include "server/auth/caller.h"
 #include "server/documents/payload.h"
 #include "shard/filter/filter_term.h"
@@ -45,6 +46,7 @@ enum shoal_err per_document_find(struct gateway *g, const struct collection *c,
     struct passages *round = arena_array(ctx->arena, 1, sizeof(*round));
     TRY_ALLOC(round);
     wide.limit = PASSAGES_MAX;
+    wide.defers_metadata = true;
     TRY(passages_find(g, c, ctx, &wide, round, why));
     *out = *round;
     out->len = 0;
@@ -60,7 +62,9 @@ enum shoal_err per_document_find(struct gateway *g, const struct collection *c,
             }
         }
         if (out->len == q->limit || out->len == before || round->len < PASSAGES_MAX) {
-            return SHOAL_OK;
+            return q->defers_metadata
+                       ? SHOAL_OK
+                       : passages_complete_metadata(c, ctx, NULL, out->list, out->len, why);
         }
         TRY(filter_none(seen, out->len, ctx->arena, &wide.filter));
         TRY(filter_build(WHERE_ALL(WHERE(q->filter), WHERE(wide.filter)), ctx->arena,

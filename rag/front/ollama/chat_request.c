@@ -152,6 +152,7 @@ static enum shoal_err take_chat_arguments(struct json_reader *r, struct json_val
     struct chat_request *c = out;
     r->ignored = &c->ignored;
     TRY(JSON_READ(r, body, chat_keys, out));
+    openai_note_unknown(body, &ollama_chat_request_type, c);
     TRY(openai_read_tools(r, body, &c->tools));
     return check_unloading(r, body, c);
 }
@@ -197,6 +198,7 @@ static enum shoal_err take_generate_arguments(struct json_reader *r, struct json
     r->ignored = &c->ignored;
     struct slice parts = { NULL, 0 };
     TRY(JSON_READ(r, body, generate_keys, out));
+    openai_note_unknown(body, &ollama_generate_request_type, c);
     if (openai_is_for_provider(r)) {
         TRY(openai_read_pictures(r, body, "prompt", &parts));
     }

@@ -146,6 +146,27 @@ void openai_ignore(struct json_reader *r, const char *argument)
     }
 }
 
+enum shoal_err openai_take_ignored(struct json_reader *r, struct json_value v, void *out)
+{
+    (void)v;
+    (void)out;
+    openai_ignore(r, r->key->name);
+    return SHOAL_OK;
+}
+
+void openai_note_unknown(struct json_value body, const struct json_type *type,
+                         struct chat_request *out)
+{
+    struct json_value v;
+    struct slice name;
+    for (struct json_iter it = json_iter(body);
+         out->unknown.len == 0 && json_next(&it, &name, &v);) {
+        if (json_kind(v) != JSON_NULL && json_find_key(type->keys, type->keys_len, name) == NULL) {
+            out->unknown = name;
+        }
+    }
+}
+
 bool openai_is_empty(struct json_value v)
 {
     struct slice text;

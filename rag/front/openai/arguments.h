@@ -40,6 +40,11 @@ SHOAL_MUST_CHECK enum shoal_err openai_read_verbatim(struct json_reader *r, stru
 enum shoal_err openai_refuse(struct json_reader *r, const char *what);
 /* Has the reply name this argument as without effect, unless it names another one. */
 void openai_ignore(struct json_reader *r, const char *argument);
+/* Takes an argument of OpenAI's that only a provider heeds. */
+json_take_fn openai_take_ignored;
+/* Sets out->unknown to the first argument that the type lacks. */
+void openai_note_unknown(struct json_value body, const struct json_type *type,
+                         struct chat_request *out);
 /* Returns whether the value is a string, a list or an object with nothing in it. */
 bool openai_is_empty(struct json_value v);
 

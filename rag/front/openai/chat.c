@@ -29,6 +29,10 @@ static const struct json_type functions_type = {
     .schema = "{\"description\":\"Refused unless it is empty or no call is wanted; send tools.\"}"
 };
 
+static const struct json_type relayed_type = {
+    .schema = "{\"description\":\"Only a provider heeds it.\"}"
+};
+
 static const struct json_key request_keys[] = {
     OPENAI_REQUEST_KEYS,
     { OPENAI_MESSAGES(openai_take_messages) },
@@ -47,6 +51,9 @@ static const struct json_key request_keys[] = {
     { OPENAI_ONLY_EMPTY("web_search_options") },
     OPENAI_COLLECTION_KEYS,
     OPENAI_BILLING_KEYS,
+    { JSON_BY("reasoning_effort", openai_take_ignored), .type = &relayed_type },
+    { JSON_BY("verbosity", openai_take_ignored), .type = &relayed_type },
+    { JSON_BY("prediction", openai_take_ignored), .type = &relayed_type },
     { OPENAI_UNUSED("metadata") },
     { OPENAI_UNUSED("store") },
     { .name = "messages", .required = true },
@@ -77,6 +84,7 @@ static enum shoal_err take_for_worker(struct json_reader *r, struct json_value b
     r->ignored = &chat->ignored;
     chat->tools.allows_parallel = true;
     TRY(openai_read_body(r, body, &request_type, out));
+    openai_note_unknown(body, &request_type, chat);
     TRY(check_functions(r, body, &chat->tools));
     return openai_read_tools(r, body, &chat->tools);
 }

@@ -383,6 +383,8 @@ static enum shoal_err take_arguments(struct json_reader *r, struct json_value bo
     if (offers_search(body) && json_given(body, "filter", &input)) {
         return err_set(r->why, SHOAL_EINVAL, "filter: file_search takes `filters` in its tool");
     }
+    openai_note_unknown(body, &responses_request_type, chat);
+    TRY(offers_search(body) ? chat_refuse_unknown(chat, r->why) : SHOAL_OK);
     chat->wants_logprobs = chat->wants_logprobs || chat->top_logprobs > 0;
     if (!json_given(body, "input", &input)) {
         return json_at(r, err_set(r->why, SHOAL_EINVAL, "missing"), SLICE_LIT("input"));

@@ -241,6 +241,7 @@ enum shoal_err store_search(struct call *call, const struct store_query *query,
         .topic = query->topic,
         .limit = query->limit > 0 ? query->limit : STORE_HITS_DEFAULT,
         .filter = query->filter,
+        .takes_any_field = true,
         .rerank = query->ranker == RANKER_NONE ? PASSAGES_RERANK_NOT : PASSAGES_RERANK_DEFAULT,
         .tuning.weights = query->has_weights ? weights : NULL,
     };

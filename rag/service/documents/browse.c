@@ -6,6 +6,7 @@
 #include "rag/ingest/documents.h"
 #include "rag/ingest/documents_named.h"
 #include "rag/retrieve/passages.h"
+#include "rag/service/documents/known_fields.h"
 #include "server/documents/payload.h"
 #include "server/service/request.h"
 
@@ -151,6 +152,7 @@ static enum shoal_err browse(struct call *call, const void *request, void *reply
         .limit = r.limit, .is_filter_free = true, .filter = r.filter, .cost = 1
     };
     TRY(strict_hold_read(call_strict(call), &read));
+    TRY(known_fields_check(call, r.filter));
     TRY(documents_beginnings(r.filter, call->arena, &heads));
     TRY(query_count(call->part, &call->ctx, heads, &p->total, &call->why));
     if (r.sample == 0 && p->total > SCANNED_MAX) {

@@ -8,6 +8,7 @@
 #include "rag/backlog.h"
 #include "rag/ingest/documents_change.h"
 #include "rag/parts.h"
+#include "rag/service/documents/known_fields.h"
 #include "rag/service/documents/plain_id.h"
 #include "rag/service/service_store.h"
 #include "shard/filter/filter_term.h"
@@ -108,6 +109,7 @@ static enum shoal_err delete_matching(struct call *call, struct documents_reques
     if (strict.collection->wants_key || strict.collection->groups_len > 1) {
         return err_refuse(&call->why, "shard_key: a filter deletes under one key at a time");
     }
+    TRY(known_fields_check_anew(call, r->filter));
     ctx.arena = &scratch;
     ctx.latest = true;
     ctx.deadline_ns = call_patient_deadline(call);
@@ -185,7 +187,7 @@ const struct handler delete_documents_handler = {
 
 static enum shoal_err set_readers(struct call *call, const void *request, void *reply)
 {
-    TRY(documents_change(call->gateway, call_strict(call), request, call->drawn_id, reply));
+    TRY(documents_change_alike(call->gateway, call_strict(call), request, call->drawn_id, reply));
     TRY(source_marks_hide(call, request));
     return warn_of_tenants(call, request, reply);
 }
@@ -201,7 +203,7 @@ const struct handler set_readers_handler = {
 
 static enum shoal_err set_metadata(struct call *call, const void *request, void *reply)
 {
-    TRY(documents_change(call->gateway, call_strict(call), request, call->drawn_id, reply));
+    TRY(documents_change_alike(call->gateway, call_strict(call), request, call->drawn_id, reply));
     return warn_of_tenants(call, request, reply);
 }
 
@@ -247,6 +249,7 @@ const struct handler check_documents_handler = {
 
 static enum shoal_err list(struct call *call, const void *request, void *reply)
 {
+    TRY(known_fields_check(call, ((const struct documents_query *)request)->filter));
     return documents_list(call_strict(call), request, reply);
 }
 

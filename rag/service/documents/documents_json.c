@@ -6,6 +6,7 @@
 #include "rag/ingest/documents_metadata.h"
 #include "rag/retrieve/passages.h"
 #include "rag/service/documents/documents.h"
+#include "rag/service/documents/known_fields.h"
 #include "server/service/reply.h"
 #include "server/service/request.h"
 #include "shard/field/datetime.h"
@@ -391,14 +392,6 @@ const struct json_type documents_check_type = { JSON_OBJECT_TYPE(struct document
                                                                  check_keys),
                                                 .manner = JSON_OF_SETTINGS, .take = take_check };
 
-/* What a head's payload says of its document (documents_head.h), without the bookkeeping. */
-static const char *const head_members[] = {
-    "metadata", "document", "path_words", "title",       "section",      "text",     "chunk",
-    "chunks",   "begin",    "end",        "page",        "pages",        "line",     "source",
-    "hash",     "stored",   "size",       "modified",    "reader",       "warnings", "embedder",
-    "original", "file",     "ocr",        TENANT_MEMBER, READERS_MEMBER, NULL
-};
-
 static const struct json_key delete_keys[] = {
     { JSON_BY("documents", json_take_seen), .type = &json_slice_type, .form = JSON_LIST,
       .description = "The ids of up to 1,000 documents. Either this or `filter` is given." },
@@ -417,7 +410,7 @@ static enum shoal_err take_delete(struct json_reader *r, struct json_value body,
         return take_list(r, body, take_id, out);
     }
     TRY(JSON_READ_CLOSED(r, body, delete_keys, out));
-    struct filter_keys keys = { .known = head_members };
+    struct filter_keys keys = { .known = known_fields_of_documents };
     if (filter_always_holds(((struct documents_request *)out)->filter, &keys)) {
         return err_refuse(r->why, "filter: must have a condition; this one matches everything");
     }

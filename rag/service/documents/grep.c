@@ -2,6 +2,7 @@
 #include "rag/compute/grep.h"
 
 #include "base/scope.h"
+#include "rag/service/documents/known_fields.h"
 #include "rag/service/documents/source_left_out.h"
 #include "server/collection/strict_hold.h"
 #include "server/service/request.h"
@@ -87,6 +88,7 @@ static enum shoal_err grep(struct call *call, const void *request, void *reply)
     };
     const struct grep_page *page = reply;
     TRY(strict_hold_read(call_strict(call), &read));
+    TRY(known_fields_check(call, q->filter));
     TRY(grep_documents(call->part, &call->ctx, q, reply, &call->why));
     if (q->offset.len == 0) {
         TRY(source_left_out_warn(call, page->len == 0 ? LEFT_OUT_ALL : LEFT_OUT_UNASKED));

@@ -4,6 +4,7 @@
 #include "rag/ingest/documents_named.h"
 #include "rag/ingest/documents_read.h"
 #include "rag/service/documents/blocks_json.h"
+#include "rag/service/documents/known_fields.h"
 #include "server/service/request.h"
 
 #include <inttypes.h>
@@ -37,6 +38,7 @@ static enum shoal_err run(struct call *call, const struct reading_query *request
                           reading_fn *reader, struct document_reading *r)
 {
     struct reading_query q = *request;
+    TRY(known_fields_check(call, q.filter));
     TRY(documents_resolve(call->part, &call->ctx, q.filter, &q.document, &call->why));
     TRY(reader(call_strict(call), &q, r));
     if (r->is_partial) {

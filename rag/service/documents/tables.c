@@ -3,6 +3,7 @@
 #include "base/utf8.h"
 #include "query/own.h"
 #include "rag/parts.h"
+#include "rag/service/documents/known_fields.h"
 #include "rag/tables/sql.h"
 #include "rag/tables/sql_name.h"
 #include "rag/tables/table_cache.h"
@@ -31,7 +32,8 @@ static enum shoal_err open_scope(struct call *call, const struct tables_request 
     const struct strict_read read = { .limit = r->limit, .filter = r->filter, .cost = 1 };
     *out = (struct table_scope){ call->part, &call->ctx, r->filter,
                                  rag_parts(call->gateway)->tables };
-    return strict_hold_read(call_strict(call), &read);
+    TRY(strict_hold_read(call_strict(call), &read));
+    return known_fields_check(call, r->filter);
 }
 
 /* --- the list --------------------------------------------------------------------------------- */

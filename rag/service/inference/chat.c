@@ -2,6 +2,7 @@
 
 #include "base/scan.h"
 #include "base/scope.h"
+#include "base/utf8.h"
 #include "models/routing/alias_chat.h"
 #include "models/tool_calls.h"
 #include "rag/parts.h"
@@ -15,6 +16,7 @@
 #include <inttypes.h>
 #include <string.h>
 
+#define SHOWN_NAME_MAX 64 /* bytes of an argument in a message */
 #define AMENDED_TRIES_MAX 8
 #define ANSWER_BYTES_MAX (16U << 20)
 /* This applies where only a temperature is given. OpenAI's default is 1, at which a small model
@@ -481,6 +483,16 @@ static enum shoal_err read_collection_keys(const struct chat_run *run, struct as
     return sent == NULL ? SHOAL_OK : JSON_READ(&r, *sent, collection_keys, out);
 }
 
+enum shoal_err chat_refuse_unknown(const struct chat_request *r, struct errbuf *why)
+{
+    return r->unknown.len == 0
+               ? SHOAL_OK
+               : err_refuse(why,
+                            "%.*s: unknown argument, so documents do not answer; a collection "
+                            "takes `filter`, and file_search `filters` in its tool",
+                            (int)utf8_cut(r->unknown, SHOWN_NAME_MAX), r->unknown.data);
+}
+
 /* A model has no use for those keys. */
 static void ignore_collection_keys(const struct chat_request *r, struct slice *ignored)
 {
@@ -582,6 +594,7 @@ static enum shoal_err answer_from_documents(struct chat_run *run)
                        "%s with the collection `%s` as the model; name a language model",
                        beyond_documents(r), out->model);
     }
+    TRY(chat_refuse_unknown(r, &run->call->why));
     TRY(read_collection_keys(run, &question));
     TRY_ALLOC(messages);
     for (size_t i = 0; i < r->messages_len; i++) {

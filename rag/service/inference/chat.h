@@ -45,6 +45,7 @@ struct chat_request {
     bool wants_logprobs;
     uint32_t top_logprobs;
     struct slice ignored; /* an argument without effect, which the reply names; no data: none */
+    struct slice unknown; /* an argument that its API does not have; empty: none */
     /* The body as it was sent, or NULL. It is passed on if `is_verbatim`. The members that only
      * a collection reads are taken from it, since a provider may have its own of these names. */
     const struct json_value *sent;
@@ -156,5 +157,10 @@ typedef enum shoal_err chat_event_fn(struct call *call, const struct chat_event 
 SHOAL_MUST_CHECK enum shoal_err chat_complete(struct call *call, const struct chat_request *request,
                                               chat_event_fn *on_event, void *arg,
                                               struct chat_completion *out);
+
+/* Refuses an unknown argument of a request that documents answer, since it may be meant to select
+ * among them. SHOAL_EINVAL. */
+SHOAL_MUST_CHECK enum shoal_err chat_refuse_unknown(const struct chat_request *r,
+                                                    struct errbuf *why);
 
 #endif

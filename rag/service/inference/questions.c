@@ -9,8 +9,10 @@
 #include "rag/context/context.h"
 #include "rag/parts.h"
 #include "rag/retrieve/excerpt.h"
+#include "rag/retrieve/passage_metadata.h"
 #include "rag/retrieve/per_document.h"
 #include "rag/retrieve/signals.h"
+#include "rag/service/documents/known_fields.h"
 #include "rag/service/documents/source_left_out.h"
 #include "rag/service/inference/models.h"
 #include "rag/service/tools/tool_run.h"
@@ -170,6 +172,7 @@ static enum shoal_err search_passages(struct call *call, const void *request, vo
                        "rerank_depth: cannot be given if rerank is false");
     }
     TRY(hold_to_strict_mode(call, q->is_unlimited ? 1 : q->limit, q->filter));
+    TRY(q->takes_any_field ? SHOAL_OK : known_fields_check(call, q->filter));
     backlog_enter(call->gateway);
     const enum shoal_err rc = per_document_find(call->gateway, call->part, &call->ctx, &wide, found,
                                                 &call->why);
@@ -276,14 +279,20 @@ static enum shoal_err get_context(struct call *call, const void *request, void *
     struct passages_query q = r->search;
     q.text = line_strip(q.text, " \t\r\n");
     q.is_unlimited = q.limit == 0;
+    q.defers_metadata = true;
     TRY(search_passages(call, &q, &out->hits));
     SCOPED(buf_release) struct buf text = buf_make(call->arena->max);
     *c = (struct context_text){ call->part, &call->ctx, q.filter, q.text,
                                 piece_put,  &call->why, &text,    .tokens_max = r->max_tokens };
     c->show_metadata = r->show_metadata;
     TRY(choose_fields(call, &c->show_metadata));
+    /* Fields that are shown count towards the budget, so all hits need theirs. */
+    TRY(passages_complete_metadata(call->part, &call->ctx, NULL, out->hits.list,
+                                   c->show_metadata.len > 0 ? out->hits.len : 0, &call->why));
     TRY(context_add_hits(c, out->hits.list, out->hits.len,
                          q.is_unlimited ? CONTEXT_HITS_FIRST : q.limit, r->max_tokens));
+    TRY(passages_complete_metadata(call->part, &call->ctx, &out->hits, c->passages.list,
+                                   c->passages.len, &call->why));
     c->out = NULL;
     call->coverage = coverage_of(call->part, call->ctx.partial);
     out->tokens = prompt_count_tokens(buf_slice(&text));
@@ -430,6 +439,7 @@ enum shoal_err service_ask(struct call *call, const struct ask_request *request,
 {
     TRY(check_question(call, request->question));
     TRY(hold_to_strict_mode(call, request->limit, request->filter));
+    TRY(known_fields_check(call, request->filter));
     struct ask_request granted = *request;
     TRY(check_model(call, &granted));
     TRY(choose_text(call, &granted));
