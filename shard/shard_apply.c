@@ -13,6 +13,7 @@
 #include "base/array.h"
 #include "shard/filter_walk.h"
 #include "shard/state/field_index.h"
+#include "shard/state/kept_readers.h"
 #include "shard/state/payload_edit.h"
 #include "shard/state/tenants_read.h"
 
@@ -122,6 +123,21 @@ static enum shoal_err reindex(struct applying *a, const struct point_id *id, uin
     return rc == SHOAL_OK ? field_index_add(&a->fields, row, now, why) : rc;
 }
 
+/* --- readers ---------------------------------------------------------------------------------- */
+
+/* Gives the payload that replaces a point's the readers that the op keeps, in `text`. */
+static enum shoal_err keep_readers(struct applying *a, const struct op *op,
+                                   const struct point_id *id, struct slice *next, struct buf *text,
+                                   struct errbuf *why)
+{
+    struct slice old;
+    if (op->spaces != OP_KEEPS_READERS) {
+        return SHOAL_OK;
+    }
+    const enum shoal_err rc = state_payload_get(a->s->state, a->txn, id, &old, why);
+    return rc == SHOAL_OK ? kept_readers_add(old, next, text, why) : rc;
+}
+
 /* --- upsert ----------------------------------------------------------------------------------- */
 
 static enum shoal_err upsert_point(struct applying *a, const struct op *op, uint32_t i,
@@ -131,11 +147,14 @@ static enum shoal_err upsert_point(struct applying *a, const struct op *op, uint
     const struct point_id *id = &op->points[i];
     struct state_point p = { .version = 0 };
     assert(i < op->points_len);
+    SCOPED(buf_release) struct buf kept = buf_make(SCRATCH_BYTES_MAX);
+    struct slice payload = op->payloads[i];
     enum shoal_err rc = state_point_get(state, a->txn, id, &p, why);
     if (rc != SHOAL_OK && rc != SHOAL_ENOTFOUND) {
         return rc;
     }
     if (rc == SHOAL_OK) { /* it replaces another version */
+        TRY(keep_readers(a, op, id, &payload, &kept, why));
         rc = kill_row(a, p.row, true, why);
         if (rc != SHOAL_OK) {
             return rc;
@@ -159,8 +178,8 @@ static enum shoal_err upsert_point(struct applying *a, const struct op *op, uint
     if (rc != SHOAL_OK) {
         return rc;
     }
-    rc = state_payload_put(state, a->txn, id, op->payloads[i], why);
-    return rc == SHOAL_OK ? field_index_add(&a->fields, p.row, op->payloads[i], why) : rc;
+    rc = state_payload_put(state, a->txn, id, payload, why);
+    return rc == SHOAL_OK ? field_index_add(&a->fields, p.row, payload, why) : rc;
 }
 
 /* In order, so that of two equal ids the later one stays. */
@@ -416,6 +435,8 @@ static enum shoal_err change_payload(struct applying *a, const struct op *op,
     if (rc != SHOAL_OK) {
         return rc;
     }
+    SCOPED(buf_release) struct buf kept = buf_make(SCRATCH_BYTES_MAX);
+    TRY(keep_readers(a, op, id, &text, &kept, why));
     rc = changes_tenant(a, t, id, text, &moves, why);
     if (rc != SHOAL_OK) {
         return rc;

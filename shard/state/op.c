@@ -1,7 +1,7 @@
 /* Encoding of ops, version 2. All numbers little-endian.
  *
  *      0  magic "SHOP"
- *      4  version u8, kind u8, mode u8 (of OP_UPSERT), whether it has patches u8
+ *      4  version u8, kind u8, mode u8 (of OP_UPSERT), flags u8: 1 has patches, 2 keeps readers
  *      8  operation id
  *     24  points_len u32, zero u32
  *     32  body bytes u32, rows' bytes u64 (unaligned), zero u32
@@ -19,6 +19,7 @@
 
 #include "base/bytes.h"
 #include "shard/log/rlog.h"
+#include "shard/state/kept_readers.h"
 
 #include <assert.h>
 #include <inttypes.h>
@@ -27,6 +28,8 @@
 #define OP_VERSION 2
 #define HEADER_LEN 48
 #define ALIGN 16
+#define FLAG_PATCHES 1
+#define FLAG_KEEPS_READERS 2
 
 struct layout {
     uint32_t payloads_len; /* payloads that the kind carries */
@@ -83,6 +86,11 @@ static bool shape_fits(const struct op *op)
     }
     if (op->patches.len > 0 && op->kind != OP_SET_PAYLOAD) {
         return false;
+    }
+    if (op_replaces_payloads(op->kind) && op->spaces == OP_KEEPS_READERS) {
+        struct op plain = *op;
+        plain.spaces = 0;
+        return shape_fits(&plain);
     }
     if (op_is_of_shard(op->kind)) {
         return op->points_len == 0 && op->filter_json.len == 0 && op->spaces == 0;
@@ -178,7 +186,8 @@ static void put_header(struct buf *out, const struct op *op, const struct layout
     h[4] = OP_VERSION;
     h[5] = (uint8_t)op->kind;
     h[6] = (uint8_t)op->mode;
-    h[7] = op->patches.len > 0;
+    h[7] = (op->patches.len > 0 ? FLAG_PATCHES : 0) |
+           (op->spaces == OP_KEEPS_READERS ? FLAG_KEEPS_READERS : 0);
     memcpy(h + 8, op->id, OP_ID_LEN);
     bytes_put_le32(h + 24, op->points_len);
     bytes_put_le32(h + 32, (uint32_t)l->body_len);
@@ -196,7 +205,7 @@ static void put_u32(struct buf *out, size_t n)
 /* For each space: which points have a vector there, and how long these are. */
 static void put_spaces(struct buf *out, const struct op *op, const struct layout *l)
 {
-    put_u32(out, op_carries_vectors(op->kind) ? l->spaces_len : op->spaces);
+    put_u32(out, op_carries_vectors(op->kind) ? l->spaces_len : op->spaces & ~OP_KEEPS_READERS);
     for (uint32_t space = 0; l->spaces_len > 0 && space < SPACES_MAX; space++) {
         if (count_rows(op, space) == 0) {
             continue;
@@ -359,12 +368,14 @@ static enum shoal_err take_header(struct slice bytes, struct op *op, struct layo
                        "operation: encoding %u was written by %s version of the program", h[4],
                        h[4] > OP_VERSION ? "a later" : "an earlier");
     }
-    if (h[4] == 0 || !kind_known(h[5]) || h[6] > OP_MODE_UPDATE || h[7] > 1 ||
-        bytes_get_le32(h + 28) != 0 || bytes_get_le32(h + 44) != 0) {
+    if (h[4] == 0 || !kind_known(h[5]) || h[6] > OP_MODE_UPDATE ||
+        h[7] > (FLAG_PATCHES | FLAG_KEEPS_READERS) || bytes_get_le32(h + 28) != 0 ||
+        bytes_get_le32(h + 44) != 0) {
         return corrupt(why, "bad header");
     }
     op->kind = (enum op_kind)h[5];
     op->mode = (enum op_mode)h[6];
+    op->spaces = (h[7] & FLAG_KEEPS_READERS) != 0 ? OP_KEEPS_READERS : 0;
     memcpy(op->id, h + 8, OP_ID_LEN);
     op->points_len = bytes_get_le32(h + 24);
     l->body_len = bytes_get_le32(h + 32);
@@ -373,7 +384,7 @@ static enum shoal_err take_header(struct slice bytes, struct op *op, struct layo
         (uint64_t)l->body_len + rows_len != bytes.len - HEADER_LEN) {
         return corrupt(why, "lengths do not fit");
     }
-    l->has_patches = h[7] == 1;
+    l->has_patches = (h[7] & FLAG_PATCHES) != 0;
     l->rows_len = (size_t)rows_len;
     l->payloads_len = op_payloads_len(op->kind, op->points_len);
     return SHOAL_OK;
@@ -426,7 +437,9 @@ static enum shoal_err take_vectors(struct op_reader *c, struct slice rows, struc
                                    struct op *op, struct errbuf *why)
 {
     if (!op_carries_vectors(op->kind)) {
-        op->spaces = take_u32(c);
+        const uint32_t spaces = take_u32(c);
+        op->spaces |= spaces;
+        c->failed = c->failed || (spaces & OP_KEEPS_READERS) != 0;
         return rows.len == 0 ? SHOAL_OK : corrupt(why, "vectors where none belong");
     }
     if (rows.len > 0 && (uintptr_t)rows.data % _Alignof(float) != 0) {

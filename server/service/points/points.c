@@ -3,8 +3,10 @@
 #include "base/scope.h"
 #include "query/readers.h"
 #include "server/auth/ticket.h"
+#include "server/directory/directory_version.h"
 #include "server/module.h"
 #include "shard/filter/filter.h"
+#include "shard/state/kept_readers.h"
 
 /* Payloads had a member of this name before it meant anything, so any value is stored. */
 static bool has_odd_readers(const struct op *op)
@@ -45,7 +47,14 @@ enum shoal_err points_write(struct call *call, const struct collection *c, struc
     for (size_t i = 0; i < sizeof(nth); i++) {
         op->id[i] ^= (uint8_t)(nth >> 8 * i);
     }
-    const enum shoal_err rc = query_write(c, &call->ctx, op, call_until(call), out, &call->why);
+    if (c->has_readers && op_replaces_payloads(op->kind) &&
+        directory_version(call_directory(call)) >= CLUSTER_0_7) {
+        op->spaces = OP_KEEPS_READERS;
+    }
+    const enum shoal_err rc = server_module.write_points != NULL
+                                  ? server_module.write_points(call, c, op, out)
+                                  : query_write(c, &call->ctx, op, call_until(call), out,
+                                                &call->why);
     call_lap(call, STAGE_SHARDS);
     return rc;
 }

@@ -11,7 +11,8 @@
 #include "server/service/call.h"
 
 /* Writes the op to `c`, which is the call's collection or a part of it. `nth` tells the ops of one
- * call apart, so that each is applied once when the request is repeated. */
+ * call apart, so that each is applied once when the request is repeated. Points keep the readers
+ * that the op does not name. */
 SHOAL_MUST_CHECK enum shoal_err points_write(struct call *call, const struct collection *c,
                                              struct op *op, uint64_t nth,
                                              struct query_written *out);
