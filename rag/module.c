@@ -7,6 +7,7 @@
 #include "rag/front/routes.h"
 #include "rag/process/rag_process.h"
 #include "rag/service/default_vectors.h"
+#include "rag/service/documents/point_writes.h"
 #include "rag/service/documents/source_reads.h"
 #include "rag/service/inference/embeddings.h"
 #include "rag/service/inference/rerank.h"
@@ -81,6 +82,7 @@ const struct server_module server_module = {
     .embed = embeddings_fill,
     .rerank = rerank_hits,
     .check_vectors = default_vectors_check,
+    .write_points = point_writes_run,
     .check_copy = check_copy,
     .drop = sources_delete_all,
     .erase = erase,

@@ -25,6 +25,7 @@ struct process;
 struct query_answer;
 struct query_context;
 struct query_node;
+struct query_written;
 struct rerank;
 struct text_vector;
 
@@ -73,6 +74,10 @@ struct server_module {
     /* May refuse the vectors of a write or of a query, whichever is not NULL. */
     enum shoal_err (*check_vectors)(struct call *call, const struct op *op,
                                     const struct query_node *query);
+    /* Writes a client's op in the place of query_write, and so keeps documents whole. The threads
+     * of a batch call it side by side. */
+    enum shoal_err (*write_points)(struct call *call, const struct collection *c,
+                                   const struct op *op, struct query_written *out);
     /* May refuse that the points of `from` are copied into another collection now. */
     enum shoal_err (*check_copy)(struct call *call, const struct collection *from,
                                  const struct query_context *ctx, struct errbuf *why);

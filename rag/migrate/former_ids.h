@@ -19,6 +19,8 @@
 #define MOVE_REVISION "moving"
 /* A head that is a copy has the version of its original, until that is deleted. */
 #define MOVE_VERSION "copied_version"
+/* While its parts are moved, a head says how many may lie under former keys (part_move.h). */
+#define MOVE_PARTS "former_parts"
 
 struct point_id former_head_id(struct slice owner, struct slice key);
 /* Returns whether today's writes could have given the id to a chunk of this head. */

@@ -117,8 +117,9 @@ def test_a_shorter_version_is_refused_if_the_id_of_a_chunk_is_taken(running):
         ada = tenant(a, "ada")
         put(a, version("old", 3), headers=ada)
         taken = next(p["id"] for p in points(a) if p["payload"]["chunk"] == 1)
-        a.ok("PUT", f"{POINTS}/payload?wait=true",
-             {"points": [taken], "payload": {"tenant": "bob"}})
+        a.ok("POST", f"{POINTS}/delete?wait=true", {"points": [taken]})
+        a.ok("PUT", f"{POINTS}?wait=true",
+             {"points": [{"id": taken, "vector": {}, "payload": {"tenant": "bob"}}]})
         status, answer = a.call("PUT", API, {"documents": [version("new", 2)]}, headers=ada)
         assert status == 409 and "their ids are taken" in answer["status"]["error"]
     finally:

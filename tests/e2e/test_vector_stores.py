@@ -524,7 +524,11 @@ def test_a_sum_is_withheld_once_any_of_its_files_is_closed(server, provider):
 def test_a_response_may_rest_on_a_point_of_no_document(ai, server):
     collection(server, "loose")
     points, every = "/collections/loose/points", {"filter": {}}
-    operate(server, "POST", f"{points}/payload/delete?wait=true", {"keys": ["document"], **every})
+    stored = operate(server, "POST", f"{points}/scroll", {"with_vector": True})["points"]
+    operate(server, "POST", f"{points}/delete?wait=true", every)
+    operate(server, "PUT", f"{points}?wait=true", {"points": [
+        {"id": i, "vector": p["vector"], "payload": {"text": p["payload"]["text"]}}
+        for i, p in enumerate(stored)]})
     response = respond(ai, tools=[search_tool("loose")])
     assert "green shed" in ai.responses.retrieve(response.id).output_text
     operate(server, "POST", f"{points}/delete?wait=true", every)
