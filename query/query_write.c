@@ -1,5 +1,6 @@
 /* Writes: check everything, split by shard, propose every part, and tell what became of it. */
 #include "base/mem.h"
+#include "base/point/hidden_members.h"
 #include "base/turnstile.h"
 #include "query/fanout.h"
 #include "query/op_repeats.h"
@@ -450,9 +451,7 @@ static enum shoal_err check_owner(const struct query_context *ctx, const struct 
     /* A repeated document gets the outcome of its first write, which may have had fewer old points
      * to blank. So only the other points are known to be in that count. */
     for (size_t i = 0; is_repeated_document && op->payloads != NULL && i < op->points_len; i++) {
-        const struct slice p = op->payloads[i];
-        changed += p.len == 0 || (p.len > strlen(READERS_BLANK) &&
-                                  memcmp(p.data, READERS_BLANK, strlen(READERS_BLANK)) == 0);
+        changed += slice_is(op->payloads[i], BLANK_PAYLOAD);
     }
     if (changed >= len) {
         return SHOAL_OK;

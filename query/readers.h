@@ -25,8 +25,6 @@
 #define READERS_SECOND "and2:"
 #define READERS_TENANT "tenant" /* the member that names a point's tenant */
 #define READERS_NOBODY "[\"nobody\"]"
-/* A point of a document that has lost all but its readers begins so (documents_write.h). */
-#define READERS_BLANK "{\"" READERS_MEMBER "\":"
 #define READERS_MAX 1000     /* in one list */
 #define READERS_NAME_MAX 512 /* bytes, with the prefix */
 /* A list has at most so many bytes of JSON, since each passage of a document has a copy. */

@@ -7,8 +7,8 @@
 #include "rag/backlog.h"
 #include "rag/ingest/documents_embed.h"
 #include "rag/ingest/documents_head.h"
+#include "rag/ingest/documents_look.h"
 #include "rag/ingest/documents_original.h"
-#include "rag/ingest/documents_parts.h"
 #include "rag/ingest/documents_payload.h"
 #include "rag/ingest/documents_reuse.h"
 #include "rag/ingest/documents_store.h"
@@ -43,7 +43,7 @@ static enum shoal_err hold_put(const struct documents_batch *b)
 
 static enum shoal_err store(struct documents_batch *b, struct errbuf *why)
 {
-    TRY(documents_find_stored(b, why));
+    TRY(documents_look(b, why));
     TRY(documents_embed(b, why));
     return documents_store(b, why);
 }
@@ -87,6 +87,17 @@ bool documents_progress(struct document_progress *progress, const struct collect
     return document_progress_get(progress, progress_name(c, name), now_ns, done, total);
 }
 
+static enum document_change change_of(const struct document_in *d)
+{
+    if (d->is_unchanged || d->is_original_only) {
+        return DOCUMENT_UNCHANGED;
+    }
+    if (!d->is_last) {
+        return DOCUMENT_STAGED;
+    }
+    return d->was_there ? DOCUMENT_REPLACED : DOCUMENT_ADDED;
+}
+
 static enum shoal_err list_outcomes(const struct documents_batch *b, struct documents_stored *out)
 {
     const struct documents_in *in = &b->in;
@@ -98,11 +109,11 @@ static enum shoal_err list_outcomes(const struct documents_batch *b, struct docu
         return SHOAL_ENOMEM;
     }
     for (const struct document_in *d = in->list; d < in->list + in->len; d++) {
-        /* An empty original only holds the place of a document without text. */
-        const bool is_blank = slice_is(d->original, "{}") && d->chunks_len == 1 &&
-                              d->chunks->text.len == 0;
+        const bool is_blank = d->chunks_len == 1 && d->chunks->text.len == 0;
         out->chunks -= is_blank;
         out->list[d->place] = (struct document_outcome){ .id = d->id,
+                                                         .change = change_of(d),
+                                                         .version = d->version,
                                                          .chunks = d->chunks_len - is_blank,
                                                          .truncated = d->chunks_truncated,
                                                          .tail_rows = d->tail_rows,
@@ -135,6 +146,7 @@ static enum shoal_err put(struct gateway *g, struct document_progress *progress,
     }
     struct documents_request titled = *request;
     titled.converters = rag_parts(g)->converters;
+    TRY(documents_complete_updates(&b, &titled, r.why));
     TRY(documents_prepare(&titled, rag_parts(g)->parsers, b.collection, b.sources, b.ctx, &b.in,
                           r.why));
     TRY(collection_check_key(b.collection, r.why)); /* at once, not after minutes of embedding */
@@ -182,7 +194,8 @@ enum shoal_err documents_check(struct strict_request r, const struct documents_r
     rc = documents_head_fetch(r.collection, r.ctx, ids, request->len, heads, r.why);
     *unchanged = (struct document_ids){ .list = ids };
     for (size_t i = 0; rc == SHOAL_OK && i < request->len; i++) {
-        if (heads[i].hash.len > 0 && slice_equal(heads[i].hash, list[i].hash)) {
+        if (heads[i].hash.len > 0 && slice_equal(heads[i].hash, list[i].hash) &&
+            heads[i].chunk_words == r.collection->chunk_words) {
             ids[unchanged->len++] = list[i].id;
         }
     }

@@ -57,7 +57,7 @@ SHOAL_MUST_CHECK enum shoal_err documents_put(struct gateway *g, struct document
 
 /* Reads a file and stores it as `shoal ingest` does, and keeps its original. The id's ending helps
  * to tell its kind. SHOAL_EVALIDATION: it cannot be read. Else the errors are those of
- * documents_put() and extract_file(); some parts of a large file may be stored then. */
+ * documents_put() and extract_file(). */
 SHOAL_MUST_CHECK enum shoal_err documents_put_file(struct gateway *g, struct strict_request r,
                                                    struct slice id, struct slice bytes,
                                                    const uint8_t op_id[OP_ID_LEN],
@@ -84,7 +84,8 @@ struct document_ids {
     size_t len;
 };
 
-/* Finds the documents that are stored with the id and the hash that the request gives. */
+/* Finds the documents that are stored with the id and the hash that the request gives, and were cut
+ * as the collection would cut them now. */
 SHOAL_MUST_CHECK enum shoal_err documents_check(struct strict_request r,
                                                 const struct documents_request *request,
                                                 struct document_ids *unchanged);

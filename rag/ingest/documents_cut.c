@@ -259,27 +259,41 @@ static bool is_from_file(const struct document_in *d)
     return d->reader.len > 0 || (d->is_part && d->line > 0);
 }
 
+static struct slice find_title(const struct document_in *d)
+{
+    if (d->file_title.len > 0) {
+        return d->file_title;
+    }
+    if (is_from_file(d)) {
+        return document_file(d->name.len > 0 ? d->name : d->id);
+    }
+    return d->heading.len > 0 ? d->heading : SLICE_LIT("");
+}
+
+/* The warnings may tell why, as for a scan without OCR. */
+static enum shoal_err refuse_blank(const struct document_in *d, struct errbuf *why)
+{
+    (void)err_set(why, SHOAL_EVALIDATION,
+                  "it has no text, so nothing is changed; delete the document, or give "
+                  "`allow_empty`%s%.*s",
+                  d->warnings.len > 0 ? "; warnings: " : "", (int)d->warnings.len,
+                  d->warnings.len > 0 ? d->warnings.data : "");
+    return err_because(why, ERR_CAUSE_NO_TEXT, SHOAL_EVALIDATION);
+}
+
 enum shoal_err documents_cut(const struct documents_cutter *c, struct document_in *d,
                              struct errbuf *why)
 {
     struct arena *arena = c->ctx->arena;
     TRY(copy_or_cut(c, d, why));
-    d->title = d->title.len == 0 && d->file_title.data != NULL ? d->file_title : d->title;
-    if (d->title.len == 0 && d->part == 0 && is_from_file(d)) {
-        d->title = document_file(d->name.len > 0 ? d->name : d->id);
-    } else if (d->title.len == 0 && d->part == 0 && d->heading.len > 0) {
-        d->title = d->heading;
+    if (d->title.len == 0 && d->part == 0 && !d->keeps_title) {
+        d->title = find_title(d);
     }
     TRY(documents_metadata_join(d, arena));
-    struct documents_head stored = { .is_there = false };
-    if (d->chunks_len == 0 && d->keeps_metadata && d->part == 0) {
-        TRY(documents_head_fetch(c->collection, c->ctx, &d->id, 1, &stored, why));
-    }
-    if (d->chunks_len == 0 && !d->is_original_only &&
-        d->original.len + stored.metadata.given_fields.len > 0) {
-        /* These need a head. A chunk without text gets no vector, and is no passage. */
+    if (d->chunks_len == 0 && !d->is_original_only && !documents_is_one_of_parts(d)) {
+        /* The record needs a head. A chunk without text gets no vector, and is no passage. */
         const struct text_chunk empty = { .heading = SLICE_LIT(""), .text = SLICE_LIT("") };
-        TRY(append(d, &empty, 1, arena));
+        TRY(d->may_be_empty ? append(d, &empty, 1, arena) : refuse_blank(d, why));
     }
     d->points = arena_array(arena, d->chunks_len, sizeof(*d->points));
     if (d->points == NULL ||

@@ -43,16 +43,21 @@ static enum shoal_err take_former(struct documents_batch *b, struct document_in 
 }
 
 /* Gives the chunks their ids, which were made without the collection. The vectors of the document's
- * former version are looked for by these ids, which needs no digests. */
+ * former version are looked for by these ids, which needs no digests. A part gets its ids with its
+ * revision. */
 static enum shoal_err find_former(struct documents_batch *b, struct document_in *d,
-                                  struct documents_head *head, struct errbuf *why)
+                                  struct errbuf *why)
 {
+    struct documents_head *head = d->former;
     struct arena *arena = b->ctx->arena;
     d->vectors = arena_array(arena, d->chunks_len, sizeof(*d->vectors));
     if (d->vectors == NULL || (d->digests == NULL && documents_digest(b, d) != SHOAL_OK)) {
         return SHOAL_ENOMEM;
     }
-    if (!d->is_placed && d->chunks_len > 0) {
+    if (d->is_stored || d->chunks_len == 0 || documents_is_one_of_parts(d)) {
+        return SHOAL_OK;
+    }
+    if (!d->is_placed) {
         TRY(documents_place_ids(b->collection, documents_head_id(b->collection, d->key), head,
                                 arena, d->points, d->chunks_len));
         d->is_placed = true;
@@ -60,28 +65,7 @@ static enum shoal_err find_former(struct documents_batch *b, struct document_in 
     /* A change of the embedder replaces vectors, and leaves the heads as they are. */
     const bool is_by_model = slice_equal(head->embedder, b->embedder) ||
                              (head->is_there && schema_knew_standby(&b->collection->schema));
-    if (d->is_stored || d->chunks_len == 0 || !is_by_model) {
-        return SHOAL_OK;
-    }
-    return take_former(b, d, why);
-}
-
-static enum shoal_err find_vectors(struct documents_batch *b, struct errbuf *why)
-{
-    struct slice *keys = arena_array(b->ctx->arena, b->in.len, sizeof(*keys));
-    struct documents_head *heads = arena_array(b->ctx->arena, b->in.len, sizeof(*heads));
-    if (keys == NULL || heads == NULL) {
-        return SHOAL_ENOMEM;
-    }
-    for (size_t i = 0; i < b->in.len; i++) {
-        keys[i] = b->in.list[i].key;
-    }
-    enum shoal_err rc = documents_head_fetch_to_write(b->gateway, b->collection, b->ctx, keys,
-                                                      b->in.len, heads, why);
-    for (size_t i = 0; rc == SHOAL_OK && i < b->in.len; i++) {
-        rc = find_former(b, &b->in.list[i], &heads[i], why);
-    }
-    return rc;
+    return is_by_model ? take_former(b, d, why) : SHOAL_OK;
 }
 
 /* --- what is not ---------------------------------------------------------------------------- */
@@ -338,7 +322,9 @@ static enum shoal_err embed_changed(struct documents_batch *b, struct errbuf *wh
     struct served_model model = { .dim = 0 };
     b->embedder = slice_from_str(b->collection->embedder);
     TRY(b->ticket.len > 0 && b->embedder.len > 0 ? SHOAL_OK : find_embedder(b, &model, why));
-    TRY(find_vectors(b, why));
+    for (size_t i = 0; i < b->in.len; i++) {
+        TRY(find_former(b, &b->in.list[i], why));
+    }
     return reuse_or_embed(b, &model, why);
 }
 
@@ -383,31 +369,18 @@ static enum shoal_err embed_standby(struct documents_batch *b, const struct coll
     return SHOAL_OK;
 }
 
-static void move_refused(struct documents_in *in)
-{
-    size_t kept = 0;
-    for (size_t i = 0; i < in->len; i++) {
-        const struct document_in *d = &in->list[i];
-        if (d->problem == NULL) {
-            in->list[kept++] = *d;
-            continue;
-        }
-        in->refused[in->refused_len++] = (struct document_refused){
-            .place = d->place, .id = d->id, .code = d->problem->code, .why = d->problem->text
-        };
-        in->chunks_len -= d->chunks_len;
-    }
-    in->len = kept;
-}
-
 enum shoal_err documents_embed(struct documents_batch *b, struct errbuf *why)
 {
     struct collection view;
-    if (b->in.chunks_len == 0) {
+    bool needs_vectors = false;
+    for (const struct document_in *d = b->in.list; d < b->in.list + b->in.len; d++) {
+        needs_vectors |= d->chunks_len > 0 && !d->is_stored;
+    }
+    if (!needs_vectors) {
         return SHOAL_OK;
     }
     const enum shoal_err rc = embed_changed(b, why);
-    move_refused(&b->in);
+    documents_move_refused(&b->in);
     return rc == SHOAL_OK && collection_view_standby(b->collection, &view)
                ? embed_standby(b, &view, why)
                : rc;

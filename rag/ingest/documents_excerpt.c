@@ -22,7 +22,7 @@ enum shoal_err documents_open(struct open_document *d, struct errbuf *why)
                        d->id.data);
     }
     d->title = head.title;
-    d->is_whole = head.hash.len > 0 && head.revision.len == 0;
+    d->is_whole = head.hash.len > 0;
     buf_init(&ids, SIZE_MAX / 2);
     (void)buf_append(&ids, head.points, head.points_len * sizeof(*head.points));
     struct documents_head own = head;

@@ -1,4 +1,4 @@
-/* A file is stored part by part while it is read, as `shoal ingest` sends it. So the memory that it
+/* A file is staged part by part while it is read, as `shoal ingest` sends it. So the memory that it
  * needs does not grow with its text, and a request that is repeated skips the parts that are there.
  */
 #include "base/hash.h"
@@ -37,6 +37,8 @@ static enum shoal_err put(struct file_upload *u, const struct document_in *d,
     TRY(documents_put(u->gateway, NULL, r, &request, u->op_id, &stored));
     struct arena *lasting = u->request.ctx->arena;
     u->part += stored.chunks > 0;
+    u->out->change = stored.list[0].change;
+    u->out->version = stored.list[0].version;
     u->out->chunks += stored.chunks;
     u->out->tail_rows += stored.list[0].tail_rows;
     u->out->truncated += stored.list[0].truncated;

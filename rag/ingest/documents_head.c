@@ -144,8 +144,12 @@ static const struct json_key head_keys[] = {
     { FIELD("hash", hash) },
     { FIELD("part_hash", part_hash) },
     { FIELD("embedder", embedder) },
-    { FIELD("revision", revision) },
-    { FIELD("uploads", uploads) },
+    { FIELD("reading_hash", reading_hash) },
+    { FIELD("type", type) },
+    { FIELD("chunk_words", chunk_words) },
+    { FIELD("deferred", was_deferred) },
+    { FIELD("request", request) },
+    { FIELD(REVISION_MEMBER, own_revision) },
     { FIELD("parts", parts), .min = 2 },
     { FIELD("file_follows", awaits_file) },
     { RAW("metadata", metadata.all) },
@@ -166,7 +170,7 @@ enum shoal_err documents_head_read(struct slice payload, struct arena *arena,
     out->is_there = true;
     out->payload = payload;
     out->document = out->tenant = out->title = out->hash = out->part_hash = out->embedder =
-        out->revision = out->uploads = SLICE_LIT("");
+        SLICE_LIT("");
     TRY(payload_parse(payload, &doc));
     if (json_decode(&head_type, json_root(doc), arena, out, NULL) == SHOAL_ENOMEM) {
         return SHOAL_ENOMEM;

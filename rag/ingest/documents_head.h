@@ -1,36 +1,39 @@
 /* Documents head: the points of a document, and the one that knows all others.
  *
  * A document's chunks are points of its collection. The first chunk's point has an id made from the
- * document's own id. It is the document's head, and its payload has more than that of the others:
+ * document's own id. It is the document's head and its record (docs/internals/records.md), and its
+ * payload has more than that of the others:
  *
- *     "chunk_ids"  the points of the document, its own among them
- *     "hash"       of the file; there only while the document is whole
- *     "stored"     when it became whole
+ *     "version", "updated"  of the last change of any kind
+ *     "created"    when the id was first stored
+ *     "stored"     when this text was stored
+ *     "set"        the mirror that it belongs to
+ *     "request"    names the request that has written it under `if_version`
+ *     "hash"       of the file. A head without it is not whole
  *     "size"       bytes of the file
- *     "modified"   when the file was last changed, in seconds since 1970; 0: not known
+ *     "modified"   when the file was last changed, in seconds since 1970
  *     "pages"      of the file, where it has pages
+ *     "type"       of a text that was given with one
  *     "reader"     how the file was read (extract/reader.h)
  *     "warnings"   what was not read of it
- *     "embedder"   the collection's embedder when the document was stored
+ *     "chunk_words"  the size of its chunks, unless that is the default
  *     "original"   the object that the client gave under this name, if any
+ *     "reading_hash"  of these members from "hash" on
  *     "given_fields", "file_metadata"  where its metadata come from (documents_metadata.h)
  *     "file"       {"size", "type"}: the file's bytes are this point's attachment
  *                  (documents_original.h)
  *     "file_follows"  true: "file" was to come later, unless it is there by now
  *     "scan"       what a copy of the file needs to do without OCR (documents_scan.h)
- *     "tables"     where the part's tables lie (documents_tables.h)
- *     "revision"   names the write that has begun to replace or delete the document and has more to
- *                  do; "chunk_ids" then has old points, too
+ *     "parts", "revisions"  of a large document: their number, and the revision of each
  *
- * A large document comes in parts. The first chunk of each further part is that part's head, whose
- * id is made from the document's id and the part's number. A part's head has the "chunk_ids" of the
- * part alone, and the document's head says how many parts there may be ("parts"), so that no point
- * is ever without a head that names it. Besides:
+ * A small document is one part. The first point of each part says this of it:
  *
- *     "part_hash"  of the part's text and all that is stored with it; there while the part is whole
+ *     "chunk_ids"  its points, the first among them
+ *     "part_hash"  of its chunks (documents_facts.h)
+ *     "embedder"   the collection's embedder when it was stored
+ *     "deferred"   true: it was stored without some vectors
+ *     "tables"     where its tables lie (documents_tables.h)
  *     "next"       [number, offset]: of the chunk, and in the text, with which the next part begins
- *     "uploads"    in the document's head: 16 hex digits for the hash of each upload that was begun
- *                  lately, the newest first. Parts of the others are refused
  *
  * Private to documents*.c. Threads: pure functions. */
 #ifndef SHOAL_RAG_INGEST_DOCUMENTS_HEAD_H
@@ -65,9 +68,13 @@ struct documents_head {
     uint64_t version;     /* 0: it is not there */
     struct slice payload; /* borrowed */
     struct slice document, tenant;
-    struct slice revision, uploads;
+    struct slice own_revision; /* of the points that it names; empty: they have none */
+    struct slice request;
     struct slice hash; /* empty: not whole */
-    struct slice part_hash;
+    struct slice part_hash, reading_hash;
+    struct slice type;
+    uint32_t chunk_words;
+    bool was_deferred;
     struct slice embedder; /* empty: not known */
     struct slice title, source, set;
     uint64_t record_version;        /* what clients call the version; 1 if the head tells none */

@@ -170,12 +170,11 @@ enum shoal_err documents_list(struct strict_request r, const struct documents_qu
 static enum shoal_err fetch_heads(struct strict_request r, struct slice id, uint32_t part,
                                   struct documents_head heads[2])
 {
-    const struct slice keys[] = { id, documents_key(id, part, r.ctx->arena) };
-    if (keys[1].data == NULL) {
-        return SHOAL_ENOMEM;
+    TRY(documents_head_fetch(r.collection, r.ctx, &id, 1, heads, r.why));
+    heads[1] = heads[0];
+    if (heads[0].is_there && part > 0) {
+        TRY(documents_head_fetch_part(r.collection, r.ctx, &heads[0], part, &heads[1], r.why));
     }
-    TRY(documents_head_fetch(r.collection, r.ctx, keys, part == 0 ? 1 : 2, heads, r.why));
-    heads[1] = part == 0 ? heads[0] : heads[1];
     if (!heads[0].is_there) {
         return err_set(r.why, SHOAL_ENOTFOUND, "no document `%.*s` is stored",
                        (int)(id.len < DOCUMENT_ID_MAX ? id.len : DOCUMENT_ID_MAX), id.data);

@@ -44,8 +44,10 @@ static enum shoal_err attach_file(struct documents_writer *w, void *arg, struct 
                    d->file.len, documents_is_pdf(d->id, d->file) ? "pdf" : "octet-stream");
     char change[MEMBER_BYTES_MAX + sizeof("{\"file\":}")];
     (void)snprintf(change, sizeof(change), "{\"file\":%s}", member);
-    TRY(documents_attach(w, &head, d->file, why));
-    TRY(documents_set_members(w, &head, slice_from_str(change), why));
+    if (!d->is_unchanged || !head.has_file) {
+        TRY(documents_attach(w, &head, d->file, why));
+        TRY(documents_set_members(w, &head, slice_from_str(change), why));
+    }
     d->kept_file = slice_from_str(member);
     return SHOAL_OK;
 }

@@ -1,8 +1,8 @@
 #include "rag/ingest/documents_payload.h"
 
-#include "base/hash.h"
 #include "base/json/json_body.h"
 #include "base/json/json_literal.h"
+#include "base/point/hidden_members.h"
 #include "query/readers.h"
 #include "rag/backlog.h"
 #include "rag/ingest/documents_reuse.h"
@@ -13,110 +13,99 @@
 #include "rag/retrieve/word_index.h"
 #include "server/documents/payload.h"
 
-#include <inttypes.h>
-#include <stdio.h>
+/* A chunk takes about so many bytes in an op, beside its texts and its vector. */
+#define CHUNK_BYTES 512U
+#define ID_BYTES 40U /* in "chunk_ids" */
 
-/* "uploads" has so many hex digits for each of so many uploads. */
-#define UPLOAD_LEN 16u
-#define UPLOADS_MAX 8u
+/* --- facts and records ------------------------------------------------------------------------ */
 
-/* --- uploads ---------------------------------------------------------------------------------- */
-
-static void name_upload(const struct document_in *d, char out[UPLOAD_LEN + 1])
+/* With `is_patch`, a fact that the document lacks is null. */
+static void put_facts(struct json_writer *w, const struct document_facts *f, struct slice metadata,
+                      bool is_patch)
 {
-    (void)snprintf(out, UPLOAD_LEN + 1, "%016" PRIx64, hash64(d->hash.data, d->hash.len));
+    char expiry[JSON_TIME_MAX];
+    json_print_time(f->expires_at, expiry);
+#define FACT(key, is_there, kv) ((is_there) ? (kv) : KV_IF(is_patch, KV_NULL(key)))
+    JSON_ADD(w, FACT(PAYLOAD_SOURCE, f->source.len > 0, KV(PAYLOAD_SOURCE, f->source)),
+             FACT("metadata", metadata.len > 0, KV_RAW("metadata", metadata)),
+             FACT(READERS_MEMBER, f->readers.len > 0, KV_RAW(READERS_MEMBER, f->readers)),
+             FACT(EXPIRES_MEMBER, f->expires_at != 0, KV(EXPIRES_MEMBER, expiry)));
+#undef FACT
 }
 
-void documents_put_uploads(struct json_writer *w, const struct document_in *d,
-                           const struct documents_head *former)
+enum shoal_err documents_facts_patch(const struct document_facts *facts, struct arena *arena,
+                                     struct slice *out)
 {
-    char text[UPLOADS_MAX * UPLOAD_LEN + 1] = "";
-    size_t len = 0;
-    if (d->has_hash) { /* else nothing tells its parts from those of other uploads */
-        name_upload(d, text);
-        len = UPLOAD_LEN;
-    }
-    for (size_t at = 0; len > 0 && at + UPLOAD_LEN <= former->uploads.len; at += UPLOAD_LEN) {
-        const char *earlier = former->uploads.data + at;
-        if (len + UPLOAD_LEN < sizeof(text) && memcmp(earlier, text, UPLOAD_LEN) != 0) {
-            memcpy(text + len, earlier, UPLOAD_LEN);
-            len += UPLOAD_LEN;
-        }
-    }
-    json_member_string(w, "uploads", slice_make(text, len));
+    struct buf text;
+    struct json_writer w;
+    json_begin_body(&w, &text, DOCUMENTS_PAYLOAD_MAX);
+    put_facts(&w, facts, facts->chunk_metadata, true);
+    json_end_object(&w);
+    return buf_keep(&text, arena, out);
 }
 
-bool documents_is_displaced(const struct document_in *d, const struct documents_head *head)
+static void put_reading(struct json_writer *w, const struct document_in *d)
 {
-    char name[UPLOAD_LEN + 1];
-    name_upload(d, name);
-    for (size_t at = UPLOAD_LEN; d->has_hash && at + UPLOAD_LEN <= head->uploads.len;
-         at += UPLOAD_LEN) {
-        if (memcmp(head->uploads.data + at, name, UPLOAD_LEN) == 0) {
-            return true;
-        }
-    }
-    return false;
-}
-
-/* --- payloads --------------------------------------------------------------------------------- */
-
-static void put_ids(struct json_writer *w, const struct point_id *ids, size_t len)
-{
-    for (size_t i = 0; i < len; i++) {
-        char text[POINT_ID_TEXT_MAX];
-        json_put_string(w, slice_make(text, point_id_print(&ids[i], text)));
-    }
-}
-
-void documents_put_whole(struct json_writer *w, const struct documents_batch *b,
-                         const struct document_in *d)
-{
-    char stored[JSON_TIME_MAX];
-    json_print_time(clock_wall_ns(gateway_clock(b->gateway)) / 1000000000u, stored);
     const uint32_t last_page = d->chunks_len > 0 ? d->chunks[d->chunks_len - 1].page : 0;
     const uint32_t pages = d->has_pages ? d->pages : last_page;
-    const struct slice warnings = d->warnings.len > 0 ? d->warnings : SLICE_LIT("[]");
+    const bool is_typed_text = d->type.len > 0 && d->data.data == NULL && d->reader.len == 0;
     JSON_ADD(w, KV("hash", d->hash), KV("size", d->size), KV_IF(pages > 0, KV("pages", pages)),
-             KV("stored", stored));
-    /* The head of a document in parts may still have those of the former version. */
-    JSON_ADD(w, KV_IF(d->reader.len > 0 || d->is_part, KV("reader", d->reader)),
-             KV_IF(d->modified > 0 || d->is_part, KV("modified", d->modified)),
-             KV_IF(d->file_follows || d->is_part, KV("file_follows", d->file_follows)),
-             KV_IF(d->warnings.len > 0 || d->is_part, KV_RAW("warnings", warnings)));
+             KV_IF(d->reader.len > 0, KV("reader", d->reader)),
+             KV_IF(d->modified > 0, KV("modified", d->modified)),
+             KV_IF(d->file_follows, KV("file_follows", d->file_follows)),
+             KV_IF(d->warnings.len > 0, KV_RAW("warnings", d->warnings)),
+             KV_IF(is_typed_text, KV("type", d->type)),
+             KV_IF(d->chunking.words_max > 0, KV("chunk_words", d->chunking.words_max)),
+             KV_IF(d->original.len > 0, KV_RAW("original", d->original)),
+             KV("reading_hash", d->reading_hash));
 }
 
-static void put_head(struct json_writer *w, const struct documents_batch *b,
-                     const struct document_in *d, const struct head_state *head)
+void documents_put_record(struct json_writer *w, const struct documents_batch *b,
+                          const struct document_in *d, const struct document_facts *facts,
+                          const struct document_record *record)
 {
-    if (head->is_whole && d->is_part) {
-        JSON_ADD(w, KV("part_hash", d->part_hash),
-                 KV_ARRAY("next", KV(NULL, d->first_chunk + d->chunks_len),
-                          KV(NULL, d->first_begin + d->text_len)));
+    const struct document_metadata *m = &facts->metadata;
+    const int64_t created_us = record->former->created_us;
+    char stored[JSON_TIME_MAX];
+    char request[DOCUMENTS_DIGEST_LEN + 1];
+    json_print_time(clock_wall_ns(gateway_clock(b->gateway)) / NS_PER_S, stored);
+    documents_print_request(b, request);
+    put_facts(w, facts, m->all, false);
+    put_reading(w, d);
+    documents_put_version(w, record->version);
+    documents_put_time(w, DOCUMENT_CREATED_MEMBER,
+                       created_us > 0 ? (uint64_t)created_us : record->version);
+    JSON_ADD(w, KV("stored", stored),
+             KV_IF(facts->set.len > 0, KV(DOCUMENT_SET_MEMBER, facts->set)),
+             KV_IF(m->given_fields.len > 0, KV_RAW(DOCUMENT_GIVEN_FIELDS, m->given_fields)),
+             KV_IF(m->file.len > 0, KV_RAW(DOCUMENT_FILE_METADATA, m->file)),
+             KV_IF(d->has_if_version || record->first->has_if_version, KV("request", request)));
+}
+
+/* --- chunks ----------------------------------------------------------------------------------- */
+
+/* Writes what the first point of a part says of the others. */
+static void put_part(struct json_writer *w, const struct documents_batch *b,
+                     const struct document_in *d)
+{
+    bool is_deferred = false;
+    for (size_t k = 0; k < d->chunks_len; k++) {
+        is_deferred |= documents_is_pending(d, k);
     }
-    if (head->is_whole && d->part == 0 && d->is_last) {
-        documents_put_whole(w, b, d);
-    } else if (d->part == 0 && head->former->parts > 1) {
-        json_member_u64(w, "parts", head->former->parts); /* they are still there */
-    }
-    if (d->part == 0 && (d->is_part || head->former->uploads.len > 0)) {
-        documents_put_uploads(w, d, head->former);
-    }
-    if (d->original.len > 0) {
-        json_member_raw(w, "original", d->original);
-    }
+    JSON_ADD(
+        w, KV("part_hash", d->part_hash), KV("embedder", b->embedder),
+        KV_IF(is_deferred, KV_BOOL("deferred", true)),
+        KV_IF(!d->is_last || d->part > 0, KV_ARRAY("next", KV(NULL, d->first_chunk + d->chunks_len),
+                                                   KV(NULL, d->first_begin + d->text_len))));
     if (documents_is_scan(d)) {
         documents_scan_put(w, d);
     }
-    json_member_string(w, "embedder", b->embedder);
-    json_key(w, "chunk_ids");
-    json_begin_array(w);
-    put_ids(w, d->points, d->chunks_len);
-    put_ids(w, head->old, head->old_len);
-    json_end_array(w);
-    if (head->revision != NULL) {
-        json_member_str(w, "revision", head->revision);
+    json_open_array(w, "chunk_ids");
+    for (size_t k = 0; k < d->chunks_len; k++) {
+        char text[POINT_ID_TEXT_MAX];
+        json_put_string(w, slice_make(text, point_id_print(&d->points[k], text)));
     }
+    json_end_array(w);
 }
 
 static void put_boxes(struct json_writer *w, const struct text_chunk *c)
@@ -167,8 +156,7 @@ bool documents_is_pending(const struct document_in *d, size_t chunk)
 }
 
 enum shoal_err documents_payload(const struct documents_batch *b, const struct document_in *d,
-                                 size_t chunk, const struct head_state *head, struct slice readers,
-                                 const struct document_metadata *metadata, struct arena *arena,
+                                 size_t chunk, const struct chunk_role *role, struct arena *arena,
                                  struct slice *out)
 {
     const struct text_chunk *c = &d->chunks[chunk];
@@ -201,16 +189,43 @@ enum shoal_err documents_payload(const struct documents_batch *b, const struct d
     put_digests(&w, b, d, chunk, has_tables);
     JSON_ADD(&w, KV_IF(documents_is_pending(d, chunk), KV(BACKLOG_MEMBER, b->ticket)),
              KV_IF(c->is_ocr, KV_BOOL("ocr", true)), KV_IF(c->is_tail, KV_BOOL("table_tail", true)),
-             KV_IF(d->source.len > 0, KV(PAYLOAD_SOURCE, d->source)),
-             KV_IF(metadata->all.len > 0, KV_RAW("metadata", metadata->all)),
-             KV_IF(readers.len > 0, KV_RAW(READERS_MEMBER, readers)));
+             KV_IF(role->revision.len > 0, KV(REVISION_MEMBER, role->revision)));
     if (chunk == 0) {
-        put_head(&w, b, d, head);
-        JSON_ADD(&w,
-                 KV_IF(metadata->given_fields.len > 0,
-                       KV_RAW(DOCUMENT_GIVEN_FIELDS, metadata->given_fields)),
-                 KV_IF(metadata->file.len > 0, KV_RAW(DOCUMENT_FILE_METADATA, metadata->file)));
+        put_part(&w, b, d);
+    }
+    if (role->record != NULL) {
+        documents_put_record(&w, b, d, role->facts, role->record);
+    } else if (role->facts != NULL) {
+        put_facts(&w, role->facts, role->facts->chunk_metadata, false);
     }
     json_end_object(&w);
     return buf_keep(&text, arena, out);
+}
+
+/* --- sizes ------------------------------------------------------------------------------------ */
+
+void documents_measure(struct document_in *d, const struct document_facts *facts)
+{
+    const struct document_metadata *m = &facts->metadata;
+    d->chunk_facts_bytes = facts->readers.len + (2 * facts->source.len) + facts->chunk_metadata.len;
+    d->record_bytes = d->original.len + m->all.len + m->given_fields.len + m->file.len;
+}
+
+size_t documents_chunk_bytes(const struct documents_batch *b, const struct document_in *d,
+                             size_t chunk)
+{
+    const struct text_chunk *c = &d->chunks[chunk];
+    const size_t texts = d->id.len + d->title.len + c->heading.len + c->text.len + b->ticket.len;
+    return CHUNK_BYTES + (2 * texts) + d->chunk_facts_bytes +
+           ((b->dim + b->standby_dim) * sizeof(float)) +
+           (chunk == 0 ? d->chunks_len * ID_BYTES : 0);
+}
+
+size_t documents_bytes(const struct documents_batch *b, const struct document_in *d)
+{
+    size_t bytes = d->record_bytes;
+    for (size_t k = 0; k < d->chunks_len; k++) {
+        bytes += documents_chunk_bytes(b, d, k);
+    }
+    return bytes;
 }

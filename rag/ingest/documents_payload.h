@@ -4,38 +4,44 @@
 #ifndef SHOAL_RAG_INGEST_DOCUMENTS_PAYLOAD_H
 #define SHOAL_RAG_INGEST_DOCUMENTS_PAYLOAD_H
 
-#include "rag/ingest/documents_head.h"
-#include "rag/ingest/documents_store.h"
+#include "rag/ingest/documents_facts.h"
 
 #define DOCUMENTS_PAYLOAD_MAX (8u << 20)
 
-/* How far the replacement has come that a head belongs to. */
-struct head_state {
+/* What makes a first chunk the head. */
+struct document_record {
     const struct documents_head *former; /* the head that is replaced */
-    bool is_whole;                       /* all new passages are there, and no old one */
-    const char *revision;                /* NULL: nothing is left to do */
-    const struct point_id *old;          /* points that are still to be deleted */
-    size_t old_len;
+    const struct document_in *first;     /* the document, or its part 0 */
+    uint64_t version;
 };
 
-/* `head` counts for chunk 0 only. SHOAL_ENOMEM, SHOAL_ETOOBIG. */
+struct chunk_role {
+    const struct document_facts *facts;   /* NULL: it is a head that is staged */
+    const struct document_record *record; /* NULL: it is no head, or not yet */
+    struct slice revision;                /* empty: it is not staged */
+};
+
+/* SHOAL_ENOMEM, SHOAL_ETOOBIG. */
 SHOAL_MUST_CHECK enum shoal_err documents_payload(const struct documents_batch *b,
                                                   const struct document_in *d, size_t chunk,
-                                                  const struct head_state *head,
-                                                  struct slice readers,
-                                                  const struct document_metadata *metadata,
+                                                  const struct chunk_role *role,
                                                   struct arena *arena, struct slice *out);
+/* Writes what only the head has, and the facts. `d` is the document, or its last part. */
+void documents_put_record(struct json_writer *w, const struct documents_batch *b,
+                          const struct document_in *d, const struct document_facts *facts,
+                          const struct document_record *record);
+/* Makes the members that give these facts to chunks which have others. SHOAL_ENOMEM. */
+SHOAL_MUST_CHECK enum shoal_err documents_facts_patch(const struct document_facts *facts,
+                                                      struct arena *arena, struct slice *out);
 
 /* Returns whether the chunk is stored without a vector that it needs. */
 bool documents_is_pending(const struct document_in *d, size_t chunk);
 
-/* Writes the members that a head has once its document is whole. */
-void documents_put_whole(struct json_writer *w, const struct documents_batch *b,
-                         const struct document_in *d);
-/* Writes the member "uploads" for part 0, which begins an upload. */
-void documents_put_uploads(struct json_writer *w, const struct document_in *d,
-                           const struct documents_head *former);
-/* Whether the part belongs to an upload that a later one has displaced. */
-bool documents_is_displaced(const struct document_in *d, const struct documents_head *head);
+/* Notes what the facts add to the document's points, for the two estimates below. */
+void documents_measure(struct document_in *d, const struct document_facts *facts);
+/* The estimated bytes of a chunk, and of a version, in an op. */
+size_t documents_chunk_bytes(const struct documents_batch *b, const struct document_in *d,
+                             size_t chunk);
+size_t documents_bytes(const struct documents_batch *b, const struct document_in *d);
 
 #endif

@@ -28,6 +28,9 @@ enum shoal_err document_check_lengths(const struct document_in *d, struct errbuf
         return err_at(why, err_set(why, rc, "must have at most %d bytes", DOCUMENT_HASH_MAX),
                       "hash");
     }
+    if (d->set.len > DOCUMENT_SET_MAX) {
+        return err_at(why, err_set(why, rc, "must have at most %d bytes", DOCUMENT_SET_MAX), "set");
+    }
     if (d->reader.len > READER_BYTES_MAX) {
         return err_at(why, err_set(why, rc, "must have at most %d bytes", READER_BYTES_MAX),
                       "reader");
@@ -77,7 +80,13 @@ static enum shoal_err complete(struct document_in *d, struct arena *arena, struc
     if (d->is_part && d->is_last && d->hash.len == 0) {
         return err_set(why, SHOAL_EINVAL, "hash: the last part must have that of the whole file");
     }
-    d->keeps_metadata = d->metadata.len == 0 && (d->reader.len > 0 || d->line > 0 || d->reuses_ocr);
+    if (d->is_update) {
+        d->metadata_change = d->metadata;
+        d->metadata = SLICE_LIT("");
+    }
+    d->keeps_metadata = d->metadata.len == 0 &&
+                        (d->reader.len > 0 || d->line > 0 || d->reuses_ocr || d->is_update);
+    d->drops_file_metadata = d->drops_file_metadata || d->part > 0;
     d->is_last = d->is_last || !d->is_part;
     d->size = d->size > 0 ? d->size : d->text.len + d->data.len;
     d->key = documents_key(d->id, d->part, arena);
@@ -183,6 +192,23 @@ enum shoal_err documents_prepare(const struct documents_request *request,
     return SHOAL_OK;
 }
 
+void documents_move_refused(struct documents_in *in)
+{
+    size_t kept = 0;
+    for (size_t i = 0; i < in->len; i++) {
+        const struct document_in *d = &in->list[i];
+        if (d->problem == NULL) {
+            in->list[kept++] = *d;
+            continue;
+        }
+        in->refused[in->refused_len++] = (struct document_refused){
+            .place = d->place, .id = d->id, .code = d->problem->code, .why = d->problem->text
+        };
+        in->chunks_len -= d->chunks_len;
+    }
+    in->len = kept;
+}
+
 enum shoal_err documents_prepare_delete(const struct documents_request *request,
                                         struct arena *arena, struct documents_in *out)
 {
@@ -193,7 +219,11 @@ enum shoal_err documents_prepare_delete(const struct documents_request *request,
         if (find_accepted(&ids, out, id) == NULL) {
             hash_map_add(&ids, hash_slice(id), out->len);
             out->list[out->len++] =
-                (struct document_in){ .id = id, .key = id, .place = place, .is_last = true };
+                (struct document_in){ .id = id,
+                                      .if_version = request->list[place].if_version,
+                                      .has_if_version = request->list[place].has_if_version,
+                                      .place = place,
+                                      .is_last = true };
         }
     }
     return rc;

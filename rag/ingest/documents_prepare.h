@@ -28,6 +28,8 @@ struct chunk_places {
     struct slice boxes, spans;
 };
 
+struct documents_head;
+
 /* One document of a request, or one part of a large document. */
 /* NOLINTNEXTLINE(clang-analyzer-optin.performance.Padding): the members are grouped by use. */
 struct document_in {
@@ -79,8 +81,10 @@ struct document_in {
     struct slice heading;   /* as in struct parser_job */
     struct slice file_title, file_metadata; /* what it says of itself */
     struct slice given_fields;              /* as in struct document_metadata */
-    bool keeps_metadata;                    /* The given fields of the stored version stay. */
-    struct slice tenant;                    /* whose stored point it is, if all are seen */
+    struct slice metadata_change;           /* of an update, in the place of `metadata` */
+    bool keeps_metadata; /* The given fields and the expiry of the stored version stay. */
+    bool keeps_title;    /* `title` is that of the stored version. */
+    struct slice tenant; /* whose stored point it is, if all are seen */
     struct text_chunk *chunks;
     struct chunk_places *places; /* of chunks that are copies; else NULL */
     uint64_t *digests;           /* of the chunks (documents_reuse.h); NULL: they have none */
@@ -92,16 +96,24 @@ struct document_in {
     struct point_id *points; /* of the chunks; documents_cut makes them without the collection */
     bool is_placed;          /* `points` have been through documents_place_ids. */
     const float **vectors;   /* of the chunks */
-    const float **standby_vectors;      /* by the standby embedder; NULL: there is none */
-    size_t readers_bytes, blanks_bytes; /* that the stored head adds to a chunk; to old points */
-    char part_hash[17];
-    bool is_stored;       /* This part is stored already, just as it is. */
+    const float **standby_vectors;          /* by the standby embedder; NULL: there is none */
+    struct documents_head *former;          /* as it was stored before anything was embedded */
+    size_t chunk_facts_bytes, record_bytes; /* see documents_payload.h */
+    char part_hash[17], reading_hash[17];   /* see documents_facts.h */
+    bool is_stored;       /* Its chunks are stored or staged already, so it gets no vectors. */
+    bool is_unchanged;    /* The whole document is stored already, just as it is. */
+    bool needs_draft;     /* It is not written together with others. */
     bool was_there;       /* A former version existed. */
-    bool lacks_vectors;   /* It was stored when the others were embedded. */
+    uint64_t version;     /* that it has afterwards; 0: it is only staged */
     uint64_t first_chunk; /* the number and the offset with which a part begins */
     uint64_t first_begin;
     struct slice kept_file; /* what the head says of the original (JSON); empty: it is not kept */
 };
+
+static inline bool documents_is_one_of_parts(const struct document_in *d)
+{
+    return d->part > 0 || !d->is_last;
+}
 
 struct caller;
 struct vector_cache;
@@ -153,6 +165,8 @@ SHOAL_MUST_CHECK enum shoal_err documents_prepare(const struct documents_request
                                                   const struct collection *const *sources,
                                                   const struct query_context *ctx,
                                                   struct documents_in *out, struct errbuf *why);
+/* Moves the documents that have got a `problem` to the refused ones. */
+void documents_move_refused(struct documents_in *in);
 /* Prepares documents to be deleted: each id is there once, without chunks. SHOAL_ENOMEM. */
 SHOAL_MUST_CHECK enum shoal_err documents_prepare_delete(const struct documents_request *request,
                                                          struct arena *arena,

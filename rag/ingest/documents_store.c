@@ -1,89 +1,228 @@
 #include "rag/ingest/documents_store.h"
 
 #include "base/digest.h"
+#include "base/point/hidden_members.h"
 #include "query/own.h"
+#include "rag/ingest/documents_cache.h"
+#include "rag/ingest/documents_commit.h"
+#include "rag/ingest/documents_look.h"
 #include "rag/ingest/documents_original.h"
 #include "rag/ingest/documents_parts.h"
-#include "rag/ingest/documents_write.h"
+#include "rag/ingest/documents_payload.h"
+#include "shard/filter/filter_lookup.h"
 
-/* --- documents that are changed together ------------------------------------------------------ */
+#include <stdlib.h>
 
-/* Their heads lie in one shard, and all are stored or all are deleted. */
+enum shoal_err documents_refuse(const struct documents_batch *b, struct document_in *d,
+                                enum shoal_err rc, struct errbuf *why)
+{
+    if (rc != SHOAL_ECONFLICT && rc != SHOAL_ENOTFOUND && rc != SHOAL_ETOOBIG) {
+        return rc;
+    }
+    if (!b->skips_errors) {
+        return err_at(why, rc, "documents[%zu]", d->place);
+    }
+    struct errbuf *problem = arena_alloc(b->ctx->arena, sizeof(*problem));
+    TRY_ALLOC(problem);
+    *problem = *why;
+    problem->code = rc;
+    d->problem = problem;
+    err_clear(why);
+    return SHOAL_OK;
+}
+
+/* --- one try ---------------------------------------------------------------------------------- */
+
+/* Documents whose heads lie in one shard, and that one op stores or deletes. */
 struct document_set {
     struct document_in **list;
     size_t len;
-    bool stores;
-    bool is_done;
 };
 
-/* With `unfinished` only the units that this writer has begun and that are still its own. */
-static enum shoal_err read_units(struct documents_writer *w, const struct document_set *set,
-                                 bool unfinished, struct document_unit **out, size_t *len,
-                                 struct errbuf *why)
+/* Those of a set that are to be written, as they were read. */
+struct set_plan {
+    struct document_in **next;
+    struct stored_document *stored;
+    struct document_facts *facts;
+    struct shard_guard *guards;
+    size_t len;
+    size_t points; /* new ones and old ones */
+};
+
+/* Decides whether the document is written. A head that seems absent may have other readers, and a
+ * guard on it would tell so. */
+static enum shoal_err plan_document(struct documents_writer *w, struct document_in *d,
+                                    const struct stored_document *s, struct document_facts *facts,
+                                    bool *is_written, struct errbuf *why)
 {
-    struct slice *keys = arena_array(&w->scratch, set->len, sizeof(*keys));
-    struct documents_head *heads = arena_array(&w->scratch, set->len, sizeof(*heads));
-    *out = arena_array(&w->scratch, set->len, sizeof(**out));
-    *len = 0;
-    if (keys == NULL || heads == NULL || *out == NULL) {
+    const bool may_hide = w->collection->has_readers && collection_is_confined(w->collection);
+    *is_written = false;
+    if (!w->batch->deletes && documents_is_repeat(w->batch, &s->head)) {
+        d->version = s->head.record_version;
+        return SHOAL_OK;
+    }
+    if (w->batch->deletes) {
+        TRY(documents_check_version(d, &s->head, why));
+        *is_written = !s->is_closed &&
+                      (s->head.version != 0 || s->draft.guard.version != 0 || !may_hide);
+        return SHOAL_OK;
+    }
+    TRY(documents_facts_next(w, d, &s->head, facts, why));
+    if (d->keeps_title && !slice_equal(d->title, s->head.title)) {
+        return err_set_about(why, ERR_ABOUT_REQUEST, SHOAL_EUNAVAILABLE,
+                             "another request has changed the title; repeat this one");
+    }
+    *is_written = true;
+    return SHOAL_OK;
+}
+
+/* Documents that need their draft are marked and left out, unless one is alone. */
+static enum shoal_err plan_set(struct documents_writer *w, const struct document_set *set,
+                               struct set_plan *p, struct errbuf *why)
+{
+    struct arena *arena = &w->scratch;
+    size_t read = 0;
+    *p = (struct set_plan){ .next = arena_array(arena, set->len, sizeof(struct document_in *)),
+                            .stored = arena_array(arena, set->len, sizeof(*p->stored)),
+                            .facts = arena_array(arena, set->len, sizeof(*p->facts)),
+                            .guards = arena_array(arena, set->len, sizeof(*p->guards)) };
+    if (p->next == NULL || p->stored == NULL || p->facts == NULL || p->guards == NULL) {
         return SHOAL_ENOMEM;
     }
     for (size_t i = 0; i < set->len; i++) {
-        keys[i] = set->list[i]->id;
+        p->next[read] = set->list[i];
+        p->stored[read].id = set->list[i]->id;
+        read += !set->list[i]->is_unchanged && set->list[i]->problem == NULL;
     }
-    enum shoal_err rc = documents_read_heads(w, keys, set->len, heads, why);
-    for (size_t i = 0; i < set->len && rc == SHOAL_OK; i++) {
-        if (!unfinished || documents_is_unfinished(w, &heads[i])) {
-            rc = documents_plan(w, set->stores ? set->list[i] : NULL, &heads[i], &(*out)[*len]);
-            (*out)[(*len)++].id = keys[i];
+    TRY(read == 0 ? SHOAL_OK : documents_read_stored(w, p->stored, read, why));
+    for (size_t i = 0; i < read; i++) {
+        struct document_in *d = p->next[i];
+        const struct stored_document *s = &p->stored[i];
+        const size_t points = d->chunks_len + s->head.points_len + 1;
+        bool is_written = false;
+        TRY(documents_refuse(w->batch, d,
+                             plan_document(w, d, s, &p->facts[p->len], &is_written, why), why));
+        d->needs_draft = is_written &&
+                         (documents_needs_draft(s) || p->points + points > OP_POINTS_MAX);
+        if (is_written && (!d->needs_draft || set->len == 1)) {
+            p->guards[p->len] = documents_guard(&s->head);
+            p->next[p->len] = d;
+            p->stored[p->len++] = *s;
+            p->points += points;
         }
-    }
-    return rc;
-}
-
-/* A head that seems absent may have other readers, and a guard on it would tell so. */
-static enum shoal_err begin_delete(struct documents_writer *w, const struct document_unit *units,
-                                   size_t len, bool *is_done, struct errbuf *why)
-{
-    const bool may_hide = w->collection->has_readers && collection_is_confined(w->collection);
-    struct document_unit *seen = arena_array(&w->scratch, len, sizeof(*seen));
-    size_t seen_len = 0;
-    if (seen == NULL) {
-        return SHOAL_ENOMEM;
-    }
-    for (size_t i = 0; i < len; i++) {
-        if (units[i].head.is_there || !may_hide) {
-            seen[seen_len++] = units[i];
-        }
-    }
-    *is_done = true;
-    return seen_len == 0 ? SHOAL_OK : documents_begin_delete(w, seen, seen_len, is_done, why);
-}
-
-static enum shoal_err begin_set(struct documents_writer *w, void *arg, struct errbuf *why)
-{
-    struct document_set *set = arg;
-    struct document_unit *units = NULL;
-    size_t len = 0;
-    TRY(read_units(w, set, false, &units, &len, why));
-    TRY(set->stores ? documents_begin(w, units, len, &set->is_done, why)
-                    : begin_delete(w, units, len, &set->is_done, why));
-    for (size_t i = 0; i < len; i++) {
-        set->list[i]->was_there = set->list[i]->was_there || units[i].head.is_there;
     }
     return SHOAL_OK;
 }
 
-static enum shoal_err finish_set(struct documents_writer *w, void *arg, struct errbuf *why)
+static enum shoal_err add_version(struct documents_writer *w, const struct set_plan *p, size_t i,
+                                  struct upsert_points *u)
 {
-    struct document_unit *units = NULL;
-    size_t len = 0;
-    enum shoal_err rc = read_units(w, arg, true, &units, &len, why);
-    for (size_t i = 0; i < len && rc == SHOAL_OK; i++) {
-        rc = documents_delete_parts(w, units[i].id, &units[i].head, 1, units[i].head.parts, why);
+    struct document_in *d = p->next[i];
+    d->version = documents_next_version(&p->stored[i].head, clock_wall_ns(w->ctx.clock));
+    const struct document_record record = { &p->stored[i].head, d, d->version };
+    for (size_t k = 0; k < d->chunks_len; k++) {
+        const struct chunk_role role = { .facts = &p->facts[i], .record = k == 0 ? &record : NULL };
+        struct slice payload;
+        TRY(documents_payload(w->batch, d, k, &role, &w->scratch, &payload));
+        documents_upsert_add(u, d->points[k], payload);
+        documents_upsert_embed(w, u, d, k);
     }
-    return rc == SHOAL_OK && len > 0 ? documents_finish(w, units, len, why) : rc;
+    return SHOAL_OK;
 }
+
+static enum shoal_err add_blanks(struct documents_writer *w, const struct document_in *d,
+                                 const struct documents_head *head, struct upsert_points *u)
+{
+    struct point_id *kept = arena_array(&w->scratch, d->chunks_len, sizeof(*kept));
+    TRY_ALLOC(kept);
+    memcpy(kept, d->points, d->chunks_len * sizeof(*kept));
+    qsort(kept, d->chunks_len, sizeof(*kept), filter_id_compare);
+    for (size_t k = 0; k < head->points_len; k++) {
+        const struct point_id *id = &head->points[k];
+        if (bsearch(id, kept, d->chunks_len, sizeof(*kept), filter_id_compare) == NULL) {
+            documents_upsert_add(u, *id, SLICE_LIT(BLANK_PAYLOAD));
+        }
+    }
+    return SHOAL_OK;
+}
+
+static enum shoal_err replace_set(struct documents_writer *w, const struct set_plan *p,
+                                  struct query_written *written, struct errbuf *why)
+{
+    struct upsert_points u;
+    TRY(documents_upsert_init(w, p->points, &u));
+    for (size_t i = 0; i < p->len; i++) {
+        documents_cache_save(w, &p->stored[i].head, p->next[i]);
+        TRY(add_version(w, p, i, &u));
+        TRY(add_blanks(w, p->next[i], &p->stored[i].head, &u));
+    }
+    struct guarded_op op = { documents_upsert_op(w, &u), p->guards, p->len, false };
+    memcpy(op.op.id, w->op_id, OP_ID_LEN);
+    TRY(documents_write(w, op, written, why));
+    documents_drop_blanks(w, &u, written);
+    return SHOAL_OK;
+}
+
+/* A caller who sees all points deletes whatever the heads name. */
+static enum shoal_err delete_set(struct documents_writer *w, const struct set_plan *p,
+                                 struct errbuf *why)
+{
+    struct guarded_op op = { { .kind = OP_DELETE }, p->guards, p->len, true };
+    struct point_id *ids = arena_array(&w->scratch, p->points, sizeof(*ids));
+    TRY_ALLOC(ids);
+    memcpy(op.op.id, w->op_id, OP_ID_LEN);
+    for (size_t i = 0; i < p->len; i++) {
+        const struct documents_head *head = &p->stored[i].head;
+        documents_cache_save(w, head, NULL);
+        ids[op.op.points_len++] = head->id;
+        for (size_t k = 0; k < head->points_len; k++) {
+            ids[op.op.points_len++] = head->points[k];
+        }
+    }
+    op.op.points = ids;
+    if (collection_is_confined(w->collection)) {
+        op.op.points = NULL;
+        op.op.points_len = 0;
+        TRY(documents_own_points(p->stored, p->len, &w->scratch, &op.op.filter));
+    }
+    return documents_write(w, op, NULL, why);
+}
+
+static enum shoal_err commit_alone(struct documents_writer *w, const struct set_plan *p,
+                                   struct query_written *written, struct errbuf *why)
+{
+    struct document_commit c = { .op_id = w->op_id };
+    TRY(documents_upsert_init(w, p->next[0]->chunks_len + 2, &c.points));
+    if (w->batch->deletes) {
+        documents_upsert_add(&c.points, p->stored->head.id, SLICE_LIT(BLANK_PAYLOAD));
+    } else {
+        TRY(add_version(w, p, 0, &c.points));
+    }
+    TRY(documents_commit(w, p->stored, &c, why));
+    *written = c.written;
+    return SHOAL_OK;
+}
+
+static enum shoal_err try_set(struct documents_writer *w, void *set, struct errbuf *why)
+{
+    struct set_plan p;
+    struct query_written written = { .is_repeat = false };
+    TRY(plan_set(w, set, &p, why));
+    if (p.len == 0) {
+        return SHOAL_OK;
+    }
+    TRY(p.next[0]->needs_draft ? commit_alone(w, &p, &written, why)
+        : w->batch->deletes    ? delete_set(w, &p, why)
+                               : replace_set(w, &p, &written, why));
+    for (size_t i = 0; i < p.len; i++) {
+        const struct documents_head *head = &p.stored[i].head;
+        p.next[i]->was_there = p.next[i]->was_there || head->is_there;
+        p.next[i]->version = written.is_repeat ? head->record_version : p.next[i]->version;
+    }
+    return SHOAL_OK;
+}
+
+/* --- sets ------------------------------------------------------------------------------------- */
 
 /* A request may write several sets to one shard, so each gets an id of its own. */
 static void make_op_id(const struct documents_batch *b, const struct document_set *set,
@@ -100,27 +239,38 @@ static void make_op_id(const struct documents_batch *b, const struct document_se
     }
 }
 
-static enum shoal_err write_set(const struct documents_batch *b, const struct collection *c,
-                                struct document_set *set, struct errbuf *why)
+static enum shoal_err write_together(const struct documents_batch *b, const struct collection *c,
+                                     struct document_set *set, struct errbuf *why)
 {
-    struct documents_writer w;
+    SCOPED(documents_writer_release) struct documents_writer w;
     uint8_t op_id[OP_ID_LEN];
     make_op_id(b, set, op_id);
     documents_writer_init(&w, b, c, op_id);
-    enum shoal_err rc = documents_retry(&w, begin_set, set, why);
-    if (rc == SHOAL_OK && !set->is_done) {
-        rc = documents_retry(&w, finish_set, set, why);
+    TRY(documents_retry(&w, try_set, set, why));
+    if (set->len == 1 && set->list[0]->needs_draft) {
+        draft_sweep(&w, set->list[0]->id);
     }
-    documents_writer_release(&w);
-    return rc;
+    return SHOAL_OK;
+}
+
+static enum shoal_err write_set(const struct documents_batch *b, const struct collection *c,
+                                struct document_set *set, struct errbuf *why)
+{
+    TRY(write_together(b, c, set, why));
+    for (size_t i = 0; set->len > 1 && i < set->len; i++) {
+        if (set->list[i]->needs_draft) {
+            TRY(write_together(b, c, &(struct document_set){ &set->list[i], 1 }, why));
+        }
+    }
+    return SHOAL_OK;
 }
 
 /* --- the batch -------------------------------------------------------------------------------- */
 
-/* A version without chunks deletes the document, also when it is the first of several parts. */
-static bool is_stored_as_part(const struct document_in *d)
+static bool is_staged(const struct documents_batch *b, const struct document_in *d)
 {
-    return d->is_part && (d->part > 0 || d->chunks_len > 0);
+    return documents_is_one_of_parts(d) || documents_bytes(b, d) > DOCUMENTS_OP_BYTES_MAX ||
+           d->chunks_len + 2 > OP_POINTS_MAX;
 }
 
 /* Writes the documents whose heads lie in one shard, in sets that fit an op. */
@@ -129,65 +279,34 @@ static enum shoal_err write_shard(const struct documents_batch *b, const struct 
                                   struct errbuf *why)
 {
     size_t bytes = 0;
+    size_t points = 0;
     set->len = 0;
     for (size_t i = 0; i < b->in.len; i++) {
         struct document_in *d = &b->in.list[i];
-        if (shard_of[i] != shard || is_stored_as_part(d) || d->is_original_only ||
-            (d->chunks_len > 0) != set->stores) {
+        if (shard_of[i] != shard || d->is_original_only || is_staged(b, d)) {
             continue;
         }
         const size_t more = documents_bytes(b, d);
-        if (set->len > 0 && bytes + more > DOCUMENTS_OP_BYTES_MAX) {
+        const size_t more_points = d->chunks_len + d->former->points_len + 1;
+        if (set->len > 0 &&
+            (bytes + more > DOCUMENTS_OP_BYTES_MAX || points + more_points > OP_POINTS_MAX)) {
             TRY(write_set(b, c, set, why));
-            set->len = 0;
-            bytes = 0;
+            set->len = bytes = points = 0;
         }
         set->list[set->len++] = d;
         bytes += more;
+        points += more_points;
     }
     return set->len > 0 ? write_set(b, c, set, why) : SHOAL_OK;
 }
 
-/* A part is known by its text when it comes again, so it needs no id of the request. */
+/* A part is known by its text when it comes again, so its ops need no id of the request. */
 static enum shoal_err write_part(const struct documents_batch *b, const struct collection *c,
                                  struct document_in *d, struct errbuf *why)
 {
-    struct documents_writer w;
-    uint8_t op_id[OP_ID_LEN];
-    const struct rand_source *r = gateway_rand(b->gateway);
-    r->fill(r->arg, op_id, sizeof(op_id));
-    documents_writer_init(&w, b, c, op_id);
-    const enum shoal_err rc = documents_store_part(&w, d, why);
-    documents_writer_release(&w);
-    return rc;
-}
-
-/* Readers and metadata may be longer than a chunk, so the stored ones count when ops are planned.
- */
-static enum shoal_err measure_readers(const struct documents_batch *b, const struct collection *c,
-                                      struct errbuf *why)
-{
-    const size_t len = b->in.len;
-    struct slice *keys = arena_array(b->ctx->arena, len, sizeof(*keys));
-    struct documents_head *heads = arena_array(b->ctx->arena, len, sizeof(*heads));
-    if (keys == NULL || heads == NULL) {
-        return SHOAL_ENOMEM;
-    }
-    bool keeps_some = c->has_readers;
-    for (size_t i = 0; i < len; i++) {
-        keys[i] = b->in.list[i].id;
-        keeps_some |= b->in.list[i].keeps_metadata;
-    }
-    const enum shoal_err rc = keeps_some ? documents_head_fetch(c, b->ctx, keys, len, heads, why)
-                                         : SHOAL_OK;
-    for (size_t i = 0; i < len; i++) {
-        struct document_in *d = &b->in.list[i];
-        d->readers_bytes = documents_next_readers(d, &heads[i]).len +
-                           (d->keeps_metadata ? heads[i].metadata.all.len : 0);
-        d->blanks_bytes = collection_readers_of(c, d->id, heads[i].readers).len *
-                          heads[i].points_len;
-    }
-    return rc;
+    SCOPED(documents_writer_release) struct documents_writer w;
+    documents_writer_init(&w, b, c, b->op_id);
+    return documents_refuse(b, d, documents_store_part(&w, d, why), why);
 }
 
 /* `c` has one group of shards. */
@@ -202,62 +321,49 @@ static enum shoal_err write_group(const struct documents_batch *b, const struct 
     for (size_t i = 0; i < b->in.len; i++) {
         const struct point_id head = documents_head_id(c, b->in.list[i].id);
         shard_of[i] = collection_shard_of(c, c->groups, &head);
+        b->in.list[i].is_unchanged &= c == b->collection; /* under the key before */
     }
-    enum shoal_err rc = measure_readers(b, c, why);
-    for (size_t n = 0; n < 2 * c->shards_len && rc == SHOAL_OK; n++) {
-        struct document_set set = { .list = list, .stores = n % 2 == 0 };
-        rc = write_shard(b, c, n / 2, shard_of, &set, why);
+    for (size_t shard = 0; shard < c->shards_len; shard++) {
+        TRY(write_shard(b, c, shard, shard_of, &(struct document_set){ .list = list }, why));
     }
-    for (size_t i = 0; i < b->in.len && rc == SHOAL_OK; i++) {
-        rc = is_stored_as_part(&b->in.list[i]) ? write_part(b, c, &b->in.list[i], why) : SHOAL_OK;
+    for (struct document_in *d = b->in.list; d < b->in.list + b->in.len; d++) {
+        if (is_staged(b, d) && !d->is_original_only && !d->is_unchanged) {
+            TRY(write_part(b, c, d, why));
+        }
+        TRY(d->problem != NULL ? SHOAL_OK : documents_keep_original(b, c, d, why));
     }
-    for (size_t i = 0; i < b->in.len && rc == SHOAL_OK; i++) {
-        rc = documents_keep_original(b, c, &b->in.list[i], why);
-    }
-    return rc;
+    return SHOAL_OK;
 }
 
 /* Under each of several shard keys a document has points of its own. */
 enum shoal_err documents_store(struct documents_batch *b, struct errbuf *why)
 {
     const struct collection *all = b->collection;
-    enum shoal_err rc = collection_check_key(all, why);
-    for (size_t g = 0; g < all->groups_len && rc == SHOAL_OK; g++) {
+    TRY(collection_check_key(all, why));
+    for (size_t g = 0; g < all->groups_len; g++) {
         const struct collection *c = all;
         if (all->groups_len > 1) {
             const struct slice key = collection_group_key(all, g);
             const struct collection_keys keys = { .list = &key, .len = 1 };
-            rc = collection_choose(all, &keys, b->ctx->arena, &c, why);
+            TRY(collection_choose(all, &keys, b->ctx->arena, &c, why));
         }
-        rc = rc == SHOAL_OK ? write_group(b, c, why) : rc;
+        TRY(write_group(b, c, why));
     }
-    return rc;
+    documents_move_refused(&b->in);
+    return SHOAL_OK;
 }
 
 /* All points that the heads name count against the limits. */
-static enum shoal_err hold_delete(struct documents_batch *b, struct errbuf *why)
-{
-    struct op op = { .kind = OP_DELETE };
-    struct slice *keys = arena_array(b->ctx->arena, b->in.len, sizeof(*keys));
-    struct documents_head *heads = arena_array(b->ctx->arena, b->in.len, sizeof(*heads));
-    if (keys == NULL || heads == NULL) {
-        return SHOAL_ENOMEM;
-    }
-    for (size_t i = 0; i < b->in.len; i++) {
-        keys[i] = b->in.list[i].id;
-    }
-    TRY(documents_head_fetch(b->collection, b->ctx, keys, b->in.len, heads, why));
-    for (size_t i = 0; i < b->in.len; i++) {
-        op.points_len += (uint32_t)heads[i].points_len;
-    }
-    return strict_hold_updates(b->request, &op, 1);
-}
-
-/* Taking away is storing a version without chunks. */
 enum shoal_err documents_remove(struct documents_batch *b, uint64_t *deleted, struct errbuf *why)
 {
+    struct op cost = { .kind = OP_DELETE };
     *deleted = 0;
-    TRY(hold_delete(b, why));
+    b->deletes = true;
+    TRY(documents_find_heads(b, why));
+    for (size_t i = 0; i < b->in.len; i++) {
+        cost.points_len += (uint32_t)b->in.list[i].former->points_len;
+    }
+    TRY(strict_hold_updates(b->request, &cost, 1));
     const enum shoal_err rc = documents_store(b, why);
     for (size_t i = 0; i < b->in.len; i++) {
         *deleted += b->in.list[i].was_there;

@@ -1,13 +1,9 @@
 /* Documents store: puts documents in the place of their former versions, and takes them away.
  *
- * One entry of one shard's log replaces or deletes a document (documents_write.h), so the log
- * orders all requests about it, through whichever gateway they come. No gateway holds a lock, and
- * one that dies leaves the old version or the new one.
- *
- * Some changes need several entries: those of a document in parts (documents_parts.h), and of one
- * that is too large for an entry. The first entry then takes the hash from the head, and the last
- * one gives it back or deletes the head. In between the head names all points, and the next request
- * takes over what is left to do.
+ * One entry of one shard's log replaces or deletes a document (docs/internals/records.md), so the
+ * log orders all requests about it, through whichever gateway they come. Small documents share an
+ * entry. A large one is staged first (documents_parts.h), and changes through its draft
+ * (documents_commit.h).
  *
  * Private to documents*.c. Threads: as the request. */
 #ifndef SHOAL_RAG_INGEST_DOCUMENTS_STORE_H
@@ -36,10 +32,16 @@ struct documents_batch {
     struct slice embedder; /* name of the model */
     bool is_at_provider;   /* The model runs there. */
     uint64_t tokens;
-    bool skips_errors; /* A document that the embedder refuses goes to in.refused. */
+    bool skips_errors; /* A document that cannot be stored goes to in.refused. */
+    bool deletes;
 };
 
-/* Stores the batch with the vectors that it has. */
+/* Takes the outcome of a step for one document. If only that document is the cause of an error, the
+ * error names it, or becomes its `problem` while the others go on. */
+SHOAL_MUST_CHECK enum shoal_err documents_refuse(const struct documents_batch *b,
+                                                 struct document_in *d, enum shoal_err rc,
+                                                 struct errbuf *why);
+/* Stores the batch with the vectors that it has, after documents_look. */
 SHOAL_MUST_CHECK enum shoal_err documents_store(struct documents_batch *b, struct errbuf *why);
 /* Takes away the documents of these ids with all their points. *deleted: how many were there. */
 SHOAL_MUST_CHECK enum shoal_err documents_remove(struct documents_batch *b, uint64_t *deleted,

@@ -157,14 +157,14 @@ bool documents_put_tables(struct json_writer *w, const struct document_in *d)
 }
 
 /* An error counts as a table, since a needless mark does no harm. */
-static bool may_have_tables(const struct document_in *d)
+bool documents_may_have_tables(const struct document_in *d)
 {
     SCOPED(arena_release) struct arena scratch = arena_make(SCRATCH_BYTES_MAX);
     SCOPED(buf_release) struct buf pieces = buf_make(sizeof(struct table_piece));
     return find_in_chunks(d, &scratch, &pieces) != SHOAL_OK || pieces.len > 0;
 }
 
-void documents_mark_tables(struct json_writer *w, const struct document_in *d, struct slice head)
+void documents_mark_tables(struct json_writer *w, struct slice head)
 {
     struct json_doc *doc = NULL;
     struct json_value list;
@@ -179,7 +179,7 @@ void documents_mark_tables(struct json_writer *w, const struct document_in *d, s
              json_next(&it, NULL, &v) && json_string(v, &last);) {
             json_put_string(w, last);
         }
-        if (slice_is(last, DOCUMENTS_MARK_BLOCKS) && may_have_tables(d)) {
+        if (slice_is(last, DOCUMENTS_MARK_BLOCKS)) {
             json_put_str(w, DOCUMENTS_MARK_TABLES);
         }
         json_end_array(w);

@@ -35,8 +35,9 @@ struct table_piece {
 void documents_find_tables(const struct excerpt *e, struct buf *out);
 /* Writes the head's member and returns true if the part has tables. Errors stay in w->out. */
 bool documents_put_tables(struct json_writer *w, const struct document_in *d);
-/* Writes the digests and marks of the payload `head` as they must be with this later part. */
-void documents_mark_tables(struct json_writer *w, const struct document_in *d, struct slice head);
+bool documents_may_have_tables(const struct document_in *d);
+/* Writes the digests and marks of the payload `head` as they must be if a later part has tables. */
+void documents_mark_tables(struct json_writer *w, struct slice head);
 /* Describes one of the array's objects. */
 extern const struct json_type table_piece_type;
 

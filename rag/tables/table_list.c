@@ -129,7 +129,7 @@ static enum shoal_err read_document(struct table_lister *r, const struct documen
                                 .document = keep(r, first->document),
                                 .tenant = keep(r, first->tenant),
                                 .shard_key = slice_from_str(r->group->shards[0].key),
-                                .is_partial = first->hash.len == 0 || first->revision.len > 0 };
+                                .is_partial = first->hash.len == 0 };
     r->open = NULL;
     if (t->document.len == 0) {
         return SHOAL_OK;

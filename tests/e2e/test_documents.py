@@ -82,7 +82,7 @@ def test_a_document_in_parts_is_one_and_whole_with_its_last(server):
     first = put(server, part(0, "otter"))
     second = put(server, part(1, "heron"))
     assert not is_unchanged(server)
-    assert [d["whole"] for d in listed(server)] == [False]
+    assert listed(server) == [] and chunks(server) == []
     third = put(server, part(2, "adder", last=True, size=12345))
     assert is_unchanged(server)
     (document,) = listed(server)
@@ -104,10 +104,8 @@ def test_a_document_in_parts_is_one_and_whole_with_its_last(server):
 def test_a_part_that_is_stored_is_not_embedded_again(server):
     assert put(server, part(0, "otter"))["tokens"] > 0
     assert put(server, part(1, "heron"))["tokens"] > 0
-    before = chunks(server)
     assert put(server, part(0, "otter"))["tokens"] == 0  # after a break, from the beginning
     assert put(server, part(1, "heron"))["tokens"] == 0
-    assert chunks(server) == before
     assert put(server, part(2, "adder", last=True))["tokens"] > 0
     assert put(server, part(2, "adder", last=True))["tokens"] == 0
     assert is_unchanged(server)
@@ -117,12 +115,13 @@ def test_a_new_version_in_parts_takes_the_place_of_the_old_one(server):
     put(server, {"id": "big", "text": text("mole"), "hash": "whole"})
     assert is_unchanged(server)
     put(server, part(0, "otter"))
-    assert not is_unchanged(server) and words(server) == ["otter"]
+    assert is_unchanged(server) and words(server) == ["mole"]
     put(server, part(1, "heron"))
     put(server, part(2, "adder", last=True))
     assert words(server) == ["otter", "heron", "adder"]
-    put(server, part(1, "mole"))  # changed in the middle: not whole, until the last part is there
-    assert not is_unchanged(server)
+    put(server, part(0, "otter"))
+    put(server, part(1, "mole"))  # changed in the middle
+    assert words(server) == ["otter", "heron", "adder"]
     put(server, part(2, "adder", last=True))
     assert is_unchanged(server) and words(server) == ["otter", "mole", "adder"]
     put(server, part(0, "otter"))
@@ -220,7 +219,7 @@ def test_a_document_is_shown_by_its_id(server):
 def test_an_original_is_kept_once_and_needs_no_text(server):
     original = {"text": "As it\nwas  written.", "numbers": [0.1, None]}
     put(server, {"id": "long", "text": text("otter"), "original": original},
-        {"id": "empty", "text": "", "original": {}})
+        {"id": "empty", "text": "", "original": {}, "allow_empty": True})
     assert server.ok("GET", f"{API}/long")["original"] == original
     assert [c["chunk"] for c in chunks(server) if "original" in c] == [0, 0]
     assert sorted(d["id"] for d in listed(server)) == ["empty", "long"]
@@ -308,8 +307,7 @@ def test_tenants_have_documents_of_the_same_id(server):
     assert [len(k) for k in kept] == [0, 1]
 
 
-def test_a_document_whose_storing_was_broken_off_is_not_whole(tmp_path):
-    """Killed at some moment of storing parts: what is there is known to its head."""
+def test_an_upload_that_was_broken_off_is_continued(tmp_path):
     with Shoald(tmp_path / "data", roles=ALL_ROLES, kinds=["embedder"]) as server:
         server.wait_models()
         server.ok("PUT", "/v1/collections/docs", {"shard_number": 2})
@@ -318,7 +316,7 @@ def test_a_document_whose_storing_was_broken_off_is_not_whole(tmp_path):
         server.kill()
         server.start()
         server.wait_models()
-        assert not listed(server)[0]["whole"]
+        assert listed(server) == []
         assert put(server, part(0, "otter"))["tokens"] == 0
         assert put(server, part(1, "heron"))["tokens"] == 0
         put(server, part(2, "adder", last=True))

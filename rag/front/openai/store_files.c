@@ -302,6 +302,7 @@ static enum shoal_err put(struct call *call, const struct store_file *f, struct 
         .name = store_filename(f->document),
         .metadata = f->attributes,
         .drops_file_metadata = true,
+        .may_be_empty = true,
         .chunking = { .words_max = WORDS_OF(f->chunking.tokens),
                       .has_overlap = f->chunking.tokens > 0,
                       .overlap_words = WORDS_OF(f->chunking.overlap) },
