@@ -29,6 +29,8 @@ struct context_entry {
 
 struct filling {
     struct context_text *context;
+    const struct passage *hits;
+    size_t hits_len;
     bool is_full; /* The best hit has had no room, and no lesser one may take its place. */
     struct context_entry entries[PASSAGES_MAX];
     size_t len;
@@ -145,6 +147,18 @@ static struct open_document *find_document(struct filling *f, const struct passa
     return NULL;
 }
 
+/* A version that has come after the search must not lend its passages to the hits. */
+static bool has_its_hits(const struct filling *f, const struct open_document *d,
+                         const struct passage *one)
+{
+    for (const struct passage *hit = f->hits; hit < f->hits + f->hits_len; hit++) {
+        if (passages_share_document(hit, one) && documents_find_chunk(d, &hit->id) == d->chunks_len) {
+            return false;
+        }
+    }
+    return true;
+}
+
 /* Opens each document once, and tells its entries where they stand. */
 static enum shoal_err open_document(struct filling *f, const struct passage *hit,
                                     struct open_document **out)
@@ -158,6 +172,7 @@ static enum shoal_err open_document(struct filling *f, const struct passage *hit
     **out = (struct open_document){ c->collection, c->ctx, c->filter, hit->document,
                                     .tenant = hit->tenant };
     TRY(unless_missing(c, documents_open(*out, c->why)));
+    (*out)->chunks_len = has_its_hits(f, *out, hit) ? (*out)->chunks_len : 0;
     for (struct context_entry *e = f->entries; e < f->entries + f->len; e++) {
         e->chunks = passages_share_document(e->hit, hit) ? range_of(*out, &e->hit->id) : e->chunks;
     }
@@ -423,6 +438,8 @@ enum shoal_err context_add_hits(struct context_text *c, const struct passage *hi
     TRY_ALLOC(f);
     assert(len <= PASSAGES_MAX);
     f->context = c;
+    f->hits = hits;
+    f->hits_len = len;
     first_len = first_len < len ? first_len : len;
     for (size_t i = 0; i < first_len; i++) {
         TRY(add_hit(f, hits, i));

@@ -22,6 +22,7 @@ enum shoal_err documents_open(struct open_document *d, struct errbuf *why)
                        d->id.data);
     }
     d->title = head.title;
+    d->stamp = documents_stamp(&head);
     d->is_whole = head.hash.len > 0;
     buf_init(&ids, SIZE_MAX / 2);
     (void)buf_append(&ids, head.points, head.points_len * sizeof(*head.points));
@@ -85,7 +86,8 @@ static enum shoal_err add_chunks(const struct open_document *d, const struct poi
 {
     struct query_records found = { .len = 0 };
     const struct shard_fetch what = { .with_payload = true };
-    enum shoal_err rc = documents_fetch(d, ids, len, what, &found, why);
+    TRY(documents_fetch(d, ids, len, what, &found, why));
+    enum shoal_err rc = documents_confirm(d->collection, d->ctx, d->stamp, &found, len, why);
     for (size_t i = 0; i < len && rc == SHOAL_OK; i++) {
         for (size_t k = 0; k < found.len; k++) {
             const struct shard_record *record = &found.records[(i + k) % found.len];

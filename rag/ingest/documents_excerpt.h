@@ -7,7 +7,7 @@
 #ifndef SHOAL_RAG_INGEST_DOCUMENTS_EXCERPT_H
 #define SHOAL_RAG_INGEST_DOCUMENTS_EXCERPT_H
 
-#include "query/query.h"
+#include "rag/ingest/documents_head.h"
 #include "text/fragment.h"
 
 /* A stored document, as one caller may see it. */
@@ -20,7 +20,8 @@ struct open_document {
     struct slice title;
     struct point_id *chunks; /* of all its parts, in order */
     size_t chunks_len;
-    bool is_whole; /* It is not being written. */
+    bool is_whole; /* It has all its parts. */
+    struct document_stamp stamp;
 };
 
 /* Reads the heads. SHOAL_ENOTFOUND, or the errors of query_fetch(). */
@@ -41,7 +42,8 @@ struct excerpt {
     bool has_holes; /* Some chunks are gone, or the filter hides them. */
 };
 
-/* Reads the chunks [first, end), as far as the document has them. Errors as query_fetch(). */
+/* Reads the chunks [first, end), as far as the document has them. Errors as query_fetch() and
+ * documents_confirm(). */
 SHOAL_MUST_CHECK enum shoal_err documents_excerpt(const struct open_document *d, size_t first,
                                                   size_t end, struct excerpt *out,
                                                   struct errbuf *why);

@@ -294,6 +294,30 @@ enum shoal_err documents_head_fetch_ids(const struct collection *c, const struct
     return SHOAL_OK;
 }
 
+enum shoal_err documents_confirm(const struct collection *c, const struct query_context *ctx,
+                                 struct document_stamp stamp, const struct query_records *found,
+                                 size_t wanted, struct errbuf *why)
+{
+    struct documents_head now;
+    bool is_in_doubt = found->len < wanted;
+    for (size_t i = 0; i < found->len; i++) {
+        const struct shard_record *r = &found->records[i];
+        is_in_doubt |= point_id_compare(&r->id, &stamp.head) == 0 && r->version != stamp.point_version;
+    }
+    if (!is_in_doubt || stamp.point_version == 0) {
+        return SHOAL_OK;
+    }
+    TRY(documents_head_fetch_ids(c, ctx, &stamp.head, 1, &now, why));
+    if (now.is_there && now.record_version == stamp.record_version) {
+        return SHOAL_OK;
+    }
+    if (ctx->stats != NULL) {
+        atomic_store(&ctx->stats->met_split, true);
+    }
+    return err_set_about(why, ERR_ABOUT_REQUEST, SHOAL_EUNAVAILABLE,
+                         "a document has changed while it was read; repeat the request");
+}
+
 /* A caller who sees all points finds the parts of a tenant's document under the tenant's ids. */
 enum shoal_err documents_head_fetch_part(const struct collection *c,
                                          const struct query_context *ctx,
@@ -314,5 +338,7 @@ enum shoal_err documents_head_fetch_part(const struct collection *c,
         return SHOAL_ENOMEM;
     }
     const struct point_id id = documents_part_id(owner, &first->id, first->revisions[part]);
-    return documents_head_fetch_ids(c, ctx, &id, 1, out, why);
+    const struct document_stamp stamp = documents_stamp(first);
+    TRY(documents_head_fetch_ids(c, ctx, &id, 1, out, why));
+    return documents_confirm(c, ctx, stamp, &(struct query_records){ .len = 0 }, !out->is_there, why);
 }

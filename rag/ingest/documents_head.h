@@ -94,6 +94,27 @@ struct documents_head {
     size_t points_len;
 };
 
+/* The version of a document with which a read of several steps has begun. */
+struct document_stamp {
+    struct point_id head;
+    uint64_t point_version;  /* 0: nothing is confirmed */
+    uint64_t record_version;
+};
+
+static inline struct document_stamp documents_stamp(const struct documents_head *head)
+{
+    return (struct document_stamp){ head->id, head->version, head->record_version };
+}
+
+/* Makes sure that the points which a later step has found, out of `wanted` ones, are of that version.
+ * It asks the shard only if some are missing or the head has changed. SHOAL_EUNAVAILABLE: the
+ * document was replaced or deleted, and the request is run again. */
+SHOAL_MUST_CHECK enum shoal_err documents_confirm(const struct collection *c,
+                                                  const struct query_context *ctx,
+                                                  struct document_stamp stamp,
+                                                  const struct query_records *found, size_t wanted,
+                                                  struct errbuf *why);
+
 /* Makes the ids of a document or part from those that were made without the collection (`c` NULL);
  * `len` is at least 1. Owners who share a collection get ids of their own (query/own_id.h). The
  * first becomes `head`. The others get its slot, so that one shard has them, and its first bytes,
@@ -139,7 +160,8 @@ SHOAL_MUST_CHECK enum shoal_err documents_head_fetch_ids(const struct collection
                                                          const struct point_id *ids, size_t len,
                                                          struct documents_head *out,
                                                          struct errbuf *why);
-/* Fetches the head of one part of the document whose head is `first`, which `out` may be. */
+/* Fetches the first point of one part of the document whose head is `first`, which `out` may be.
+ * Errors as documents_confirm. */
 SHOAL_MUST_CHECK enum shoal_err documents_head_fetch_part(const struct collection *c,
                                                           const struct query_context *ctx,
                                                           const struct documents_head *first,

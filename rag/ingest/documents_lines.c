@@ -195,18 +195,20 @@ enum shoal_err documents_read_lines(const struct collection *c, const struct que
     const struct shard_fetch what = { .with_payload = true };
     struct shard_record only = *first;
     struct query_records found = { .records = &only, .len = 1 };
-    struct documents_head head = { .id = first->id, .parts = 1 };
+    struct documents_head head = { .id = first->id, .version = first->version, .parts = 1 };
     struct joined_chunks j = { .arena = ctx->arena, .chunks_max = UINT64_MAX };
     struct slice file = { NULL, 0 };
     buf_init(&j.text, SIZE_MAX / 2);
     buf_init(&j.marks, SIZE_MAX / 2);
     enum shoal_err rc = documents_head_read(first->payload, ctx->arena, &head);
+    const struct document_stamp stamp = documents_stamp(&head);
     *out = (struct document_extent){ head.parts, head.awaits_file };
     if (rc == SHOAL_OK && part > 0) {
         rc = documents_head_fetch_part(c, ctx, &head, part, &head, why);
     }
     if (rc == SHOAL_OK && (part > 0 || head.points_len > 1)) {
         rc = query_fetch(c, ctx, head.points, head.points_len, &what, &found, why);
+        rc = rc == SHOAL_OK ? documents_confirm(c, ctx, stamp, &found, head.points_len, why) : rc;
     }
     rc = rc == SHOAL_OK ? join(&j, &found) : rc;
     out->awaits_original = out->awaits_original && j.has_lines;

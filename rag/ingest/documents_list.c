@@ -194,6 +194,8 @@ enum shoal_err documents_show(struct strict_request r, struct slice id, uint32_t
     TRY(fetch_heads(r, id, part, heads));
     TRY(query_fetch(r.collection, r.ctx, heads[1].points, heads[1].points_len, &what, &found,
                     r.why));
+    TRY(documents_confirm(r.collection, r.ctx, documents_stamp(&heads[0]), &found,
+                          heads[1].points_len, r.why));
     struct document_info *info = arena_array(r.ctx->arena, 1, sizeof(*info));
     const struct shard_record head = { .id = heads[0].id, .payload = heads[0].payload };
     TRY_ALLOC(info);

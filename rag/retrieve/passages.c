@@ -391,6 +391,29 @@ static enum shoal_err read_hits(const struct hybrid_search *s, const struct quer
     return SHOAL_OK;
 }
 
+/* Drops the hits of an earlier search whose points are gone. So no version of a document stands
+ * beside the one that has replaced it before the later search. */
+static enum shoal_err drop_gone(const struct hybrid_search *s, struct query_answer *earlier,
+                                struct errbuf *why)
+{
+    static const struct shard_fetch nothing;
+    struct query_records found;
+    struct point_id *ids = arena_array(s->ctx->arena, earlier->len, sizeof(*ids));
+    size_t kept = 0;
+    TRY_ALLOC(ids);
+    for (size_t i = 0; i < earlier->len; i++) {
+        ids[i] = earlier->hits[i].id;
+    }
+    TRY(query_fetch(s->collection, s->ctx, ids, earlier->len, &nothing, &found, why));
+    for (size_t i = 0; i < earlier->len && kept < found.len; i++) {
+        const struct shard_record *r = &found.records[kept];
+        earlier->hits[kept] = earlier->hits[i];
+        kept += point_id_compare(&ids[i], &r->id) == 0;
+    }
+    earlier->len = kept;
+    return SHOAL_OK;
+}
+
 /* An embedder that hangs leaves time for the words. One that is known to fail gets little. */
 static uint64_t embedder_deadline(struct gateway *g, const struct hybrid_search *s, uint64_t now_ns)
 {
@@ -474,6 +497,7 @@ static enum shoal_err find(struct gateway *g, const struct collection *c,
     struct query_answer worded = { .len = 0 };
     TRY(passages_space(c, &s.space, why));
     TRY(search_all(g, &s, &scored, &worded, out, why));
+    TRY(scored.len > 0 && worded.len > 0 ? drop_gone(&s, &worded, why) : SHOAL_OK);
     const struct query_answer *answer = s.vector.vector != NULL ? &scored : &worded;
     out->coverage = answer->coverage;
     out->timings.shards = answer->shards;

@@ -170,7 +170,8 @@ static enum shoal_err read_piece(struct table_loader *l, const struct query_cont
                                      .filter = l->scope->filter,
                                      .id = t->document,
                                      .chunks = s->chunks,
-                                     .chunks_len = s->chunks_len };
+                                     .chunks_len = s->chunks_len,
+                                     .stamp = t->stamp };
     struct excerpt e;
     enum shoal_err rc = SHOAL_OK;
     if (l->out == NULL) {

@@ -128,6 +128,7 @@ static enum shoal_err read_document(struct table_lister *r, const struct documen
     *t = (struct stored_table){ .collection = r->group,
                                 .document = keep(r, first->document),
                                 .tenant = keep(r, first->tenant),
+                                .stamp = documents_stamp(first),
                                 .shard_key = slice_from_str(r->group->shards[0].key),
                                 .is_partial = first->hash.len == 0 };
     r->open = NULL;
@@ -159,7 +160,7 @@ static enum shoal_err read_documents(struct table_lister *r)
         arena_reset(&r->scratch);
         TRY(query_scroll(r->group, &r->ctx, &q, &page, r->why));
         for (size_t i = 0; i < page.len; i++) {
-            struct documents_head head = { .id = page.records[i].id, .parts = 1 };
+            struct documents_head head = { .id = page.records[i].id, .version = page.records[i].version, .parts = 1 };
             TRY(documents_head_read(page.records[i].payload, &r->scratch, &head));
             TRY(read_document(r, &head));
         }

@@ -33,10 +33,11 @@ struct stored_table {
     const char *name;
     const struct collection *collection; /* the part that has its shard key */
     struct slice document, tenant, shard_key;
+    struct document_stamp stamp;
     struct stored_piece *pieces, *last;
     struct table_piece whole; /* their sum */
     struct date period;       /* in its path or title; the year or the month may be 0 */
-    bool is_partial;          /* Its document is being written, or has lost a part. */
+    bool is_partial;          /* Its document has lost a part. */
     bool has_hidden_rows;     /* Only the operation list_tables finds this out. */
     bool has_siblings;        /* Its document has further tables. */
     const char *stem;         /* what the names in its series share; NULL: it stands alone */
