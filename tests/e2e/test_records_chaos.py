@@ -70,7 +70,7 @@ def draw_step(r, number, name, before):
         return [("POST", "/documents/readers", {"documents": [name], "readers": ["group:hr"]})], \
             (word, chunks, True)
     if kind in ("delete", "erase"):
-        return [("POST", "/documents/delete" if kind == "delete" else "/erase",
+        return [("POST", "/documents/delete" if kind == "delete" else "/documents/erase",
                  {"documents": [name]})], ABSENT
     parts = 1 if kind == "small" else r.randint(2, 4)
     sent = [{"id": name, "text": paragraphs(new, CHUNKS).replace("rule", f"rule {n}")}
@@ -134,7 +134,7 @@ def test_kills_and_full_disks_leave_whole_versions(disk):
             outcomes[trouble.__name__, is_done, now != state] += 1
             state = now
             words[name] |= {after[0]} - {None}
-            if requests[0][1] == "/erase":
+            if requests[0][1] == "/documents/erase":
                 until(lambda: (reply := docs.call(*requests[0]))[0] == 200  # noqa: B023
                       and reply[1]["result"]["receipt"]["complete"], [server])
                 stored = b"".join(f.read_bytes() for f in disk.rglob("*") if f.is_file())
