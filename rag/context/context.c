@@ -152,7 +152,8 @@ static bool has_its_hits(const struct filling *f, const struct open_document *d,
                          const struct passage *one)
 {
     for (const struct passage *hit = f->hits; hit < f->hits + f->hits_len; hit++) {
-        if (passages_share_document(hit, one) && documents_find_chunk(d, &hit->id) == d->chunks_len) {
+        if (passages_share_document(hit, one) &&
+            documents_find_chunk(d, &hit->id) == d->chunks_len) {
             return false;
         }
     }

@@ -302,7 +302,8 @@ enum shoal_err documents_confirm(const struct collection *c, const struct query_
     bool is_in_doubt = found->len < wanted;
     for (size_t i = 0; i < found->len; i++) {
         const struct shard_record *r = &found->records[i];
-        is_in_doubt |= point_id_compare(&r->id, &stamp.head) == 0 && r->version != stamp.point_version;
+        is_in_doubt |= point_id_compare(&r->id, &stamp.head) == 0 &&
+                       r->version != stamp.point_version;
     }
     if (!is_in_doubt || stamp.point_version == 0) {
         return SHOAL_OK;
@@ -340,5 +341,6 @@ enum shoal_err documents_head_fetch_part(const struct collection *c,
     const struct point_id id = documents_part_id(owner, &first->id, first->revisions[part]);
     const struct document_stamp stamp = documents_stamp(first);
     TRY(documents_head_fetch_ids(c, ctx, &id, 1, out, why));
-    return documents_confirm(c, ctx, stamp, &(struct query_records){ .len = 0 }, !out->is_there, why);
+    return documents_confirm(c, ctx, stamp, &(struct query_records){ .len = 0 }, !out->is_there,
+                             why);
 }

@@ -97,7 +97,7 @@ struct documents_head {
 /* The version of a document with which a read of several steps has begun. */
 struct document_stamp {
     struct point_id head;
-    uint64_t point_version;  /* 0: nothing is confirmed */
+    uint64_t point_version; /* 0: nothing is confirmed */
     uint64_t record_version;
 };
 
@@ -106,9 +106,9 @@ static inline struct document_stamp documents_stamp(const struct documents_head 
     return (struct document_stamp){ head->id, head->version, head->record_version };
 }
 
-/* Makes sure that the points which a later step has found, out of `wanted` ones, are of that version.
- * It asks the shard only if some are missing or the head has changed. SHOAL_EUNAVAILABLE: the
- * document was replaced or deleted, and the request is run again. */
+/* Makes sure that the points which a later step has found, out of `wanted` ones, are of that
+ * version. It asks the shard only if some are missing or the head has changed. SHOAL_EUNAVAILABLE:
+ * the document was replaced or deleted, and the request is run again. */
 SHOAL_MUST_CHECK enum shoal_err documents_confirm(const struct collection *c,
                                                   const struct query_context *ctx,
                                                   struct document_stamp stamp,

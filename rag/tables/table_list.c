@@ -160,7 +160,9 @@ static enum shoal_err read_documents(struct table_lister *r)
         arena_reset(&r->scratch);
         TRY(query_scroll(r->group, &r->ctx, &q, &page, r->why));
         for (size_t i = 0; i < page.len; i++) {
-            struct documents_head head = { .id = page.records[i].id, .version = page.records[i].version, .parts = 1 };
+            struct documents_head head = { .id = page.records[i].id,
+                                           .version = page.records[i].version,
+                                           .parts = 1 };
             TRY(documents_head_read(page.records[i].payload, &r->scratch, &head));
             TRY(read_document(r, &head));
         }

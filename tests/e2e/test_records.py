@@ -186,13 +186,13 @@ def test_a_read_beside_replacements_has_one_version(docs):
 def test_readers_that_change_during_an_upload_hold_for_its_parts(server):
     docs = Records(server)
     docs.upload("one", "otter", "heron")
-    docs.upload("two", "stoat", "heron", "adder", last=False)
+    docs.upload("two", "stoat", "heron", "adder", last=False, line=1)  # A file keeps metadata.
     docs.ok("POST", "/documents/readers", {"documents": ["a"], "readers": ["group:hr"]})
     docs.ok("POST", "/documents/metadata", {"documents": ["a"], "metadata": {"n": 1}})
     docs.upload("two", "mole", begin=3)
     assert docs.seen_by(as_user("bob")).words() == set()
     assert docs.seen_by(as_user("ann", "hr")).words() == {"stoat", "heron", "adder", "mole"}
-    assert all(p["payload"].get("metadata") == docs.head().get("metadata") for p in docs.points())
+    assert all(p["payload"]["metadata"] == {"n": 1} for p in docs.points())
 
 
 def test_a_deletion_reaches_points_that_the_caller_cannot_read(server):
