@@ -87,17 +87,17 @@ static enum shoal_err add_chunks(const struct open_document *d, const struct poi
     struct query_records found = { .len = 0 };
     const struct shard_fetch what = { .with_payload = true };
     TRY(documents_fetch(d, ids, len, what, &found, why));
-    enum shoal_err rc = documents_confirm(d->collection, d->ctx, d->stamp, &found, len, why);
-    for (size_t i = 0; i < len && rc == SHOAL_OK; i++) {
+    TRY(documents_confirm(d->collection, d->ctx, d->stamp, &found, len, why));
+    for (size_t i = 0; i < len; i++) {
         for (size_t k = 0; k < found.len; k++) {
             const struct shard_record *record = &found.records[(i + k) % found.len];
             if (point_id_compare(&record->id, &ids[i]) == 0) {
-                rc = add_chunk(record, d->ctx->arena, e);
+                TRY(add_chunk(record, d->ctx->arena, e));
                 break;
             }
         }
     }
-    return rc;
+    return SHOAL_OK;
 }
 
 enum shoal_err documents_excerpt(const struct open_document *d, size_t first, size_t end,

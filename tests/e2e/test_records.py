@@ -45,14 +45,16 @@ class Records:
                        )["documents"][0]
 
     def refusal(self, document="a", **members):
-        status, answer = self.call("PUT", "/documents", {"documents": [{"id": document, **members}]})
+        body = {"documents": [{"id": document, **members}]}
+        status, answer = self.call("PUT", "/documents", body)
         assert status != 200, answer
         return status, answer["status"]
 
     def upload(self, version, *words, last=True, begin=0, **first):
         for n, word in enumerate(words, begin):
             outcome = self.put(part=n, text=paragraphs(word), hash=version,
-                               last=last and n + 1 == begin + len(words), **(first if n == 0 else {}))
+                               last=last and n + 1 == begin + len(words),
+                               **(first if n == 0 else {}))
         return outcome
 
     def points(self):
@@ -86,15 +88,15 @@ def server(tmp_path_factory):
     with Provider(["word-embed"]) as model:
         args = ["--provider", f"{model.url},embedder=word-embed", "--api-key", KEY]
         with Shoald(tmp_path_factory.mktemp("records") / "data", args=args) as running:
-            until(lambda: running.call("PUT", "/v1/collections/first", {}, headers=OPERATOR)[0] == 200)
-            running.model = model
+            until(lambda: Records(running, name="first").call("PUT", "", {})[0] == 200)
             yield running
 
 
 @pytest.fixture(params=["operator", "tenant"])
 def docs(server, request):
     made = Records(server)
-    yield made if request.param == "operator" else made.seen_by({"api-key": acting(KEY, tenant="ada")})
+    ada = {"api-key": acting(KEY, tenant="ada")}
+    yield made if request.param == "operator" else made.seen_by(ada)
     server.ok("DELETE", f"/collections/{made.name}", headers=OPERATOR)
 
 
@@ -242,7 +244,8 @@ def test_a_write_can_depend_on_the_version(docs):
     assert second["version"] > first["version"] and docs.head()["created"] == created
     docs.upload("one", "otter", last=False, if_version=second["version"])
     docs.ok("POST", "/documents/metadata", {"documents": ["a"], "metadata": {"n": 1}})
-    assert docs.refusal(part=1, text="More.", hash="one", last=True)[1]["cause"] == "version_mismatch"
+    _, error = docs.refusal(part=1, text="More.", hash="one", last=True)
+    assert error["cause"] == "version_mismatch"
     docs.ok("POST", "/documents/delete", {"documents": ["a"]})
     assert docs.put(text="Two.")["version"] > second["version"]
 
@@ -255,7 +258,8 @@ def test_a_repeated_conditional_write_succeeds_once(docs):
 
 
 def test_a_stale_version_costs_no_other_document_when_the_caller_says_so(docs):
-    body = {"documents": [{"id": "a", "text": "One.", "if_version": 7}, {"id": "b", "text": "Two."}]}
+    body = {"documents": [{"id": "a", "text": "One.", "if_version": 7},
+                          {"id": "b", "text": "Two."}]}
     assert docs.call("PUT", "/documents", body)[0] == 409 and docs.points() == []
     stored = docs.ok("PUT", "/documents", body | {"skip_errors": True})["documents"]
     assert [d.get("code") for d in stored] == ["conflict", None]

@@ -56,7 +56,8 @@ def observe(docs):
     for name, words in everything.items():
         ((word, chunks),) = words.items()  # Two would be mixed versions.
         is_closed = "readers" in listed[name]
-        assert chunks == listed[name]["chunks"] and of_bob.get(name) == (None if is_closed else words)
+        assert chunks == listed[name]["chunks"]
+        assert of_bob.get(name) == (None if is_closed else words)
         state[name] = (word, chunks, is_closed)
     return state
 
@@ -82,7 +83,8 @@ def draw_step(r, number, name, before):
 
 def send(docs, requests, at, trouble):
     """Begins the trouble before one of the requests. Gives whether all of them have succeeded."""
-    with contextlib.ExitStack() as troubles, contextlib.suppress(OSError, http.client.HTTPException):
+    with (contextlib.ExitStack() as troubles,
+          contextlib.suppress(OSError, http.client.HTTPException)):
         for n, request in enumerate(requests):
             if n == at:
                 troubles.enter_context(trouble())
@@ -116,9 +118,8 @@ def test_kills_and_full_disks_leave_whole_versions(disk):
 
     with Provider(["word-embed"]) as model, Shoald(disk, args=[
             "--provider", f"{model.url},embedder=word-embed", "--api-key", KEY]) as server:
-        until(lambda: server.call("PUT", "/v1/collections/docs", {"chunk_words": 16, "shard_number": 2},
-                                  headers=OPERATOR)[0] == 200)
         docs = Records(server, name="docs")
+        until(lambda: docs.call("PUT", "", {"chunk_words": 16, "shard_number": 2})[0] == 200)
         state = dict.fromkeys(NAMES, ABSENT)
         words = defaultdict(set)  # of all versions that were sent since the last erasure
         outcomes = Counter()
@@ -130,7 +131,7 @@ def test_kills_and_full_disks_leave_whole_versions(disk):
             until(lambda: docs.call("POST", "/documents/list?consistency=all", {})[0] == 200 and
                   docs.call("POST", "/search", {"text": "rule"})[0] == 200, [server])
             now = observe(docs)
-            assert now == state | {name: after} or (not is_done and now == state), (number, requests)
+            assert now == state | {name: after} or (not is_done and now == state), requests
             outcomes[trouble.__name__, is_done, now != state] += 1
             state = now
             words[name] |= {after[0]} - {None}
