@@ -36,7 +36,7 @@ static enum shoal_err move_document(struct migration_run *run, const struct coll
     }
     struct unit_move move = { .collection = c, .owner = buf_slice(&owner) };
     const bool is_due = former_layout_remains(move.owner, &head->id, &points);
-    const uint32_t parts = json_u32_or(json_root(doc), "parts", 1); /* A client may write any. */
+    const uint32_t parts = stored_head_parts(json_root(doc));
     for (uint32_t part = is_due ? 0 : 1;
          part == 0 || (part < parts && part < run->info->sum.points); part++) {
         TRY(migration_run_continue(run));
@@ -72,18 +72,6 @@ static enum shoal_err move_group(struct migration_run *run, const struct collect
     return SHOAL_OK;
 }
 
-static enum shoal_err move_all(struct migration_run *run)
-{
-    const struct collection *all = run->collection;
-    for (size_t i = 0; i < all->groups_len; i++) {
-        SCOPED(arena_release) struct arena arena = arena_make(PAGE_BYTES_MAX);
-        const struct slice key = collection_group_key(all, i);
-        const struct collection_keys keys = { .list = &key, .len = 1 };
-        const struct collection *c = all;
-        TRY(all->wants_key ? collection_choose(all, &keys, &arena, &c, run->why) : SHOAL_OK);
-        TRY(move_group(run, c));
-    }
-    return SHOAL_OK;
-}
-
-const struct migration_step layout_step = { .may_be_due = may_be_due, .run = move_all };
+const struct migration_step layout_step = { .name = "layout",
+                                            .may_be_due = may_be_due,
+                                            .run = move_group };

@@ -5,13 +5,16 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/order.h"
+#include "rag/migrate/import_record.h"
 #include "rag/migrate/layout_step.h"
+#include "rag/migrate/record_step.h"
 #include "server/directory/directory_version.h"
 #include "server/directory/record_change.h"
 #include "server/documents/layout.h"
 #include "server/documents/move_lock.h"
 #include "server/documents/payload.h"
 #include "server/gateway/gateway_config.h"
+#include "server/gateway/gateway_fence.h"
 
 #include <stdlib.h>
 
@@ -24,7 +27,7 @@
 #define LOOK_BYTES_MAX (64U << 20)
 
 /* Records count these, so none is ever removed. */
-static const struct migration_step *const steps[] = { &layout_step };
+static const struct migration_step *const steps[] = { &layout_step, &record_step };
 #define STEPS_LEN (sizeof(steps) / sizeof(steps[0]))
 
 static struct directory *directory_of(const struct migration *m)
@@ -73,6 +76,24 @@ enum shoal_err migration_run_continue(const struct migration_run *run)
     return SHOAL_ECANCELED;
 }
 
+enum shoal_err migration_run_read_on(const struct migration_run *run)
+{
+    struct migration *m = run->migration;
+    if (m->yield_ns != 0 && deadline_in(m, 0) > m->yield_ns) {
+        release_turns(m);
+    }
+    return !job_is_cancelled(&m->job) && cluster_lock_is_held(&m->lock) ? SHOAL_OK
+                                                                        : SHOAL_ECANCELED;
+}
+
+enum shoal_err migration_run_check_imports(const struct migration_run *run)
+{
+    uint64_t left_s = 0;
+    TRY(directory_confirm(directory_of(run->migration), migration_run_deadline_ns(run), run->why));
+    TRY(import_record_left(run->gateway, run->collection->name, &left_s));
+    return left_s == 0 ? SHOAL_OK : SHOAL_ECANCELED;
+}
+
 uint64_t migration_run_deadline_ns(const struct migration_run *run)
 {
     return deadline_in(run->migration, WORK_NS);
@@ -104,19 +125,19 @@ static enum shoal_err record_done(const struct migration_run *run, size_t done, 
 }
 
 /* Deletes the records of collections that are gone. The next change of the catalog tries again. */
-static void sweep_records(const struct migration *m, const struct catalog_map *map)
+static void sweep_records(const struct migration *m, const struct catalog_map *map,
+                          const char *kind)
 {
     size_t len = 0;
-    struct catalog_record *const *records = catalog_records_list(map, DOCUMENTS_MIGRATED_KIND,
-                                                                 &len);
+    struct catalog_record *const *records = catalog_records_list(map, kind, &len);
     for (size_t i = 0; i < len && !job_is_cancelled(&m->job); i++) {
         const struct slice name = slice_from_str(records[i]->name);
         struct errbuf why = { 0 };
         const enum shoal_err rc = catalog_map_find(map, name) != NULL
                                       ? SHOAL_OK
-                                      : record_delete(directory_of(m), DOCUMENTS_MIGRATED_KIND,
-                                                      name, records[i]->revision,
-                                                      deadline_in(m, LOOK_NS), &why);
+                                      : record_delete(directory_of(m), kind, name,
+                                                      records[i]->revision, deadline_in(m, LOOK_NS),
+                                                      &why);
         if (rc != SHOAL_OK) {
             log_debug("the record of a migration stays", LOG_ERR(rc, &why));
         }
@@ -143,6 +164,10 @@ static enum migration_state look(const struct migration *m, const char *name, st
     if (rc == SHOAL_EDENIED) {
         return MIGRATION_RESTING; /* It is for the gateways in its zones. */
     }
+    if (rc == SHOAL_OK &&
+        gateway_await_copy(m->gateway, slice_from_str(name), 0, NULL) != SHOAL_OK) {
+        return MIGRATION_RESTING; /* Its documents are not complete yet. */
+    }
     if (rc != SHOAL_OK || query_info(*c, &ctx, info, NULL) != SHOAL_OK) {
         return MIGRATION_WAITING;
     }
@@ -152,6 +177,20 @@ static enum migration_state look(const struct migration *m, const char *name, st
         }
     }
     return MIGRATION_SETTLED;
+}
+
+static enum shoal_err run_step(const struct migration_step *step, struct migration_run *run)
+{
+    const struct collection *all = run->collection;
+    for (size_t i = 0; i < all->groups_len; i++) {
+        SCOPED(arena_release) struct arena arena = arena_make(LOOK_BYTES_MAX);
+        const struct slice key = collection_group_key(all, i);
+        const struct collection_keys keys = { .list = &key, .len = 1 };
+        const struct collection *c = all;
+        TRY(all->wants_key ? collection_choose(all, &keys, &arena, &c, run->why) : SHOAL_OK);
+        TRY(step->run(run, c));
+    }
+    return SHOAL_OK;
 }
 
 static enum shoal_err migrate(struct migration *m, const struct catalog_map *map,
@@ -178,17 +217,27 @@ static enum shoal_err migrate(struct migration *m, const struct catalog_map *map
             log_debug("a step of the migration is not due", LOG_STR("collection", c->name));
             continue;
         }
+        uint64_t left_s = 0;
+        TRY(steps[done]->waits_for_imports ? import_record_left(m->gateway, c->name, &left_s)
+                                           : SHOAL_OK);
+        if (left_s > 0) {
+            log_debug("the migration waits for an import", LOG_STR("collection", c->name));
+            job_wake_in(&m->job, (left_s + 1) * 1000);
+            *state = MIGRATION_RESTING;
+            return SHOAL_OK;
+        }
         if (directory_version(directory_of(m)) < CLUSTER_0_7 ||
             cluster_lock_try(&m->lock, deadline_in(m, LOOK_NS), NULL) != SHOAL_OK) {
             *state = MIGRATION_WAITING;
             return SHOAL_OK;
         }
         move_lock_init(&m->turns[0], directory_of(m), c->name);
-        const enum shoal_err code = steps[done]->run(&run);
+        const enum shoal_err code = run_step(steps[done], &run);
         release_turns(m);
         TRY(code);
         TRY(record_done(&run, done + 1, &arena));
-        log_info("a collection's documents have today's form", LOG_STR("collection", c->name));
+        log_info("a collection's documents have today's form", LOG_STR("collection", c->name),
+                 LOG_STR("step", steps[done]->name));
     }
     return SHOAL_OK;
 }
@@ -235,7 +284,8 @@ static enum shoal_err run_round(void *arg, struct errbuf *why)
         const uint64_t pause_ms = RETRY_MS + (10 * (deadline_in(m, 0) - start_ns) / NS_PER_MS);
         job_wake_in(&m->job, pause_ms < RETRY_MS_MAX ? pause_ms : RETRY_MS_MAX);
     }
-    sweep_records(m, map);
+    sweep_records(m, map, DOCUMENTS_MIGRATED_KIND);
+    sweep_records(m, map, IMPORT_RECORD_KIND);
     qsort(settled, settled_len, sizeof(*settled), order_u64);
     mem_free(m->settled);
     m->settled = settled;

@@ -56,14 +56,22 @@ struct migration_run {
 };
 
 struct migration_step {
+    const char *name;
     /* Returns false only if the collection certainly needs nothing. */
     bool (*may_be_due)(const struct query_info *info);
-    enum shoal_err (*run)(struct migration_run *run);
+    /* `c` is the part of the collection under one shard key. */
+    enum shoal_err (*run)(struct migration_run *run, const struct collection *c);
+    bool waits_for_imports; /* It needs all points of each document (import_record.h). */
 };
 
 /* A step asks this before each piece of work that a backup must see whole. It waits while one is
  * made. SHOAL_ECANCELED: the process stops, or has lost the lock. Else as cluster_lock_try. */
 SHOAL_MUST_CHECK enum shoal_err migration_run_continue(const struct migration_run *run);
+/* Asks the same before a piece of work that only reads, and never waits. */
+SHOAL_MUST_CHECK enum shoal_err migration_run_read_on(const struct migration_run *run);
+/* A step that waits for imports asks this between what it has read and what it changes for that.
+ * SHOAL_ECANCELED: one has begun. Else as directory_confirm. */
+SHOAL_MUST_CHECK enum shoal_err migration_run_check_imports(const struct migration_run *run);
 /* Returns the deadline for a piece of work that begins now. */
 uint64_t migration_run_deadline_ns(const struct migration_run *run);
 

@@ -3,151 +3,12 @@
 #include "base/json/json_literal.h"
 #include "base/json/json_members.h"
 #include "query/own.h"
-#include "query/own_id.h"
 #include "query/readers.h"
 #include "rag/document_keys.h"
+#include "rag/migrate/move_step.h"
+#include "rag/migrate/part_move.h"
 #include "rag/retrieve/passages.h"
 #include "server/documents/payload.h"
-
-#define PAGE_LEN 128 /* points in one op */
-#define STEP_BYTES_MAX (1U << 30)
-/* A move takes seven steps. Beyond so many, others keep changing the unit, or a point that its
- * owner cannot see has the id of its head. */
-#define STEPS_MAX 64
-
-/* A head as one step has read it. */
-struct move_head {
-    struct shard_guard guard;
-    struct shard_record record;
-    struct json_doc *doc;
-    struct named_points points;
-};
-
-struct move_step {
-    struct gateway *gateway;
-    const struct unit_move *move;
-    const struct collection *c; /* the owner's part under one shard key */
-    struct query_context ctx;
-    struct errbuf *why;
-    struct move_head head, former;
-    bool is_done;
-};
-
-static void release_step(struct move_step *s)
-{
-    json_free(s->head.doc);
-    json_free(s->former.doc);
-}
-SCOPE_VALUE(struct move_step, release_step);
-
-/* --- ops -------------------------------------------------------------------------------------- */
-
-static enum shoal_err write_op(struct move_step *s, struct op op, const struct shard_guard *guards,
-                               size_t len)
-{
-    struct query_written written;
-    const struct rand_source *r = gateway_rand(s->gateway);
-    r->fill(r->arg, op.id, sizeof(op.id));
-    return query_write_guarded(s->c, &s->ctx, &op, guards, len, &written, s->why);
-}
-
-static enum shoal_err write_head(struct move_step *s, enum op_kind kind, struct slice payload)
-{
-    const struct op op = {
-        .kind = kind, .points_len = 1, .points = &s->head.guard.id, .payloads = &payload
-    };
-    return write_op(s, op, &s->head.guard, 1);
-}
-
-/* Writes up to PAGE_LEN points, if the head is unchanged. */
-static enum shoal_err upsert(struct move_step *s, const struct shard_record *records, size_t len)
-{
-    struct point_id ids[PAGE_LEN];
-    struct slice payloads[PAGE_LEN];
-    struct vectors *rows = arena_array(s->ctx.arena, len, sizeof(*rows));
-    struct op op = { .kind = OP_UPSERT,
-                     .points_len = (uint32_t)len,
-                     .points = ids,
-                     .vectors = rows,
-                     .payloads = payloads };
-    TRY_ALLOC(rows);
-    for (size_t i = 0; i < len; i++) {
-        ids[i] = records[i].id;
-        payloads[i] = records[i].payload;
-        rows[i] = records[i].vectors != NULL ? *records[i].vectors : rows[i];
-        for (uint32_t k = 0; k < s->c->schema.spaces_len; k++) {
-            const struct space *space = &s->c->schema.spaces[k];
-            if (rows[i].of[k] != NULL) {
-                op.of[k] = (struct op_space){ .kind = space->kind, .dim = space->dim };
-            }
-        }
-    }
-    return len == 0 ? SHOAL_OK : write_op(s, op, &s->head.guard, 1);
-}
-
-static enum shoal_err delete_unchanged(struct move_step *s, const struct shard_guard *points,
-                                       size_t len)
-{
-    for (size_t at = 0; at < len; at += PAGE_LEN) {
-        struct point_id ids[PAGE_LEN];
-        struct op op = { .kind = OP_DELETE, .points = ids };
-        for (; op.points_len < PAGE_LEN && at + op.points_len < len; op.points_len++) {
-            ids[op.points_len] = points[at + op.points_len].id;
-        }
-        TRY(write_op(s, op, points + at, op.points_len));
-    }
-    return SHOAL_OK;
-}
-
-/* --- reading ---------------------------------------------------------------------------------- */
-
-static struct shard_fetch everything(const struct collection *c)
-{
-    struct shard_fetch what = { .with_payload = true };
-    for (uint32_t i = 0; i < c->schema.spaces_len; i++) {
-        what.spaces |= (uint32_t)!space_is_gone(&c->schema.spaces[i]) << i;
-    }
-    return what;
-}
-
-static enum shoal_err read_head(struct move_step *s, struct point_id id, struct move_head *out)
-{
-    const struct shard_fetch what = everything(s->c);
-    struct query_records found;
-    TRY(query_fetch(s->c, &s->ctx, &id, 1, &what, &found, s->why));
-    out->record = found.len > 0 ? found.records[0] : (struct shard_record){ .id = id };
-    out->guard = (struct shard_guard){ .id = id, .version = out->record.version };
-    TRY(payload_parse(out->record.payload, &out->doc));
-    return former_points_read(json_root(out->doc), s->ctx.arena, &out->points);
-}
-
-/* Anybody who writes a head can name any point in it, so only the document's chunks are touched. */
-static enum shoal_err keep_chunks(const struct move_step *s, struct query_records *found)
-{
-    const struct slice tenant = json_string_or(json_root(s->head.doc), READERS_TENANT, "");
-    size_t kept = 0;
-    for (size_t i = 0; i < found->len; i++) {
-        const struct shard_record *r = &found->records[i];
-        SCOPED(json_free) struct json_doc *doc = NULL;
-        TRY(payload_parse(r->payload, &doc));
-        if (slice_equal(json_string_or(json_root(doc), PAYLOAD_DOCUMENT, ""),
-                        documents_key_document(s->move->key)) &&
-            slice_equal(json_string_or(json_root(doc), READERS_TENANT, ""), tenant) &&
-            (s->move->owner.len > 0 || !own_id_is_owned(&r->id))) {
-            found->records[kept++] = *r;
-        }
-    }
-    found->len = kept;
-    return SHOAL_OK;
-}
-
-static enum shoal_err fetch_chunks(struct move_step *s, const struct point_id *ids, size_t len,
-                                   struct shard_fetch what, struct query_records *out)
-{
-    *out = (struct query_records){ .len = 0 };
-    TRY(len == 0 ? SHOAL_OK : query_fetch(s->c, &s->ctx, ids, len, &what, out, s->why));
-    return keep_chunks(s, out);
-}
 
 /* Returns `len` if the list lacks the id. */
 static size_t find_id(const struct point_id *list, size_t len, const struct point_id *id)
@@ -160,17 +21,6 @@ static size_t find_id(const struct point_id *list, size_t len, const struct poin
 }
 
 /* --- payloads --------------------------------------------------------------------------------- */
-
-static void put_ids(struct json_writer *w, const void *points)
-{
-    const struct named_points *p = points;
-    json_begin_array(w);
-    for (size_t i = 0; i < p->len + p->spare; i++) {
-        char text[POINT_ID_TEXT_MAX];
-        json_put_string(w, slice_make(text, point_id_print(&p->list[i], text)));
-    }
-    json_end_array(w);
-}
 
 static void put_members(struct json_writer *w, const void *doc)
 {
@@ -189,10 +39,10 @@ static void put_members(struct json_writer *w, const void *doc)
 static enum shoal_err name_points(struct move_step *s, const struct named_points *points)
 {
     struct slice patch;
-    TRY(JSON_BUILD_IN(s->ctx.arena, &patch, KV_BY("chunk_ids", put_ids, points),
+    TRY(JSON_BUILD_IN(s->ctx.arena, &patch, KV_BY("chunk_ids", move_put_ids, points),
                       points->spare > 0 ? KV(MOVE_SPARE, points->spare) : KV_NULL(MOVE_SPARE),
                       KV_NULL(MOVE_VERSION)));
-    return write_head(s, OP_SET_PAYLOAD, patch);
+    return move_write_head(s, OP_SET_PAYLOAD, patch);
 }
 
 /* The next version of the document found a chunk's vector by its id. Now it needs a digest. */
@@ -233,7 +83,7 @@ static enum shoal_err reserve_head(struct move_step *s)
     }
     TRY(JSON_BUILD_IN(s->ctx.arena, &blank.payload, KV("revision", MOVE_REVISION),
                       KV_IF(list.len > 0, KV_RAW(READERS_MEMBER, list))));
-    return upsert(s, &blank, 1);
+    return move_upsert(s, &blank, 1);
 }
 
 static enum shoal_err confirm_head(struct move_step *s)
@@ -245,8 +95,8 @@ static enum shoal_err confirm_head(struct move_step *s)
         return SHOAL_EEXISTS;
     }
     const struct slice file = found.records[0].payload;
-    TRY(file.len == 0 ? SHOAL_OK : write_head(s, OP_ATTACH, file));
-    return write_head(s, OP_SET_PAYLOAD, SLICE_LIT("{\"revision\":null}"));
+    TRY(file.len == 0 ? SHOAL_OK : move_write_head(s, OP_ATTACH, file));
+    return move_write_head(s, OP_SET_PAYLOAD, SLICE_LIT("{\"revision\":null}"));
 }
 
 static enum shoal_err copy_head(struct move_step *s)
@@ -259,9 +109,9 @@ static enum shoal_err copy_head(struct move_step *s)
         points->list[own] = copy.id;
     }
     TRY(JSON_BUILD_IN(s->ctx.arena, &copy.payload, KV_BY(NULL, put_members, s->former.doc),
-                      KV_BY("chunk_ids", put_ids, points), KV("revision", MOVE_REVISION),
+                      KV_BY("chunk_ids", move_put_ids, points), KV("revision", MOVE_REVISION),
                       KV(MOVE_VERSION, s->former.guard.version)));
-    return upsert(s, &copy, 1);
+    return move_upsert(s, &copy, 1);
 }
 
 static enum shoal_err drop_hidden(struct move_step *s)
@@ -269,8 +119,8 @@ static enum shoal_err drop_hidden(struct move_step *s)
     const struct named_points *kept = &s->head.points;
     struct query_records found;
     size_t len = 0;
-    TRY(fetch_chunks(s, s->former.points.list, s->former.points.len,
-                     (struct shard_fetch){ .with_payload = true }, &found));
+    TRY(move_fetch_chunks(s, &s->head, s->former.points.list, s->former.points.len,
+                          (struct shard_fetch){ .with_payload = true }, &found));
     struct shard_guard *hidden = arena_array(s->ctx.arena, found.len, sizeof(*hidden));
     TRY_ALLOC(hidden);
     for (size_t i = 0; i < found.len; i++) {
@@ -280,21 +130,11 @@ static enum shoal_err drop_hidden(struct move_step *s)
             hidden[len++] = (struct shard_guard){ .id = r->id, .version = r->version };
         }
     }
-    TRY(delete_unchanged(s, hidden, len));
-    return delete_unchanged(s, &s->former.guard, 1);
+    TRY(move_delete_unchanged(s, hidden, len));
+    return move_delete_unchanged(s, &s->former.guard, 1);
 }
 
 /* --- the chunks ------------------------------------------------------------------------------- */
-
-/* It depends only on the two ids, so every process moves a chunk to the same place. */
-static struct point_id new_id(const struct move_step *s, const struct point_id *old)
-{
-    struct point_id id = *old;
-    do {
-        id = documents_key_id(s->move->owner, slice_make(id.value.uuid, sizeof(id.value.uuid)));
-    } while (!documents_move_to_slot(&id, documents_slot(&s->head.guard.id)));
-    return id;
-}
 
 /* Chunks with the versions that they were read at. */
 struct read_chunks {
@@ -302,7 +142,7 @@ struct read_chunks {
     size_t len;
 };
 
-/* Adds the chunks of up to PAGE_LEN ids. With `copies` they get their copies, except for those
+/* Adds the chunks of up to MOVE_PAGE_LEN ids. With `copies` they get their copies, except for those
  * whose copies the head does not name. */
 static enum shoal_err visit_page(struct move_step *s, const struct point_id *ids, size_t len,
                                  bool copies, struct read_chunks *out)
@@ -311,19 +151,19 @@ static enum shoal_err visit_page(struct move_step *s, const struct point_id *ids
     const size_t named_len = named->len + named->spare;
     struct query_records page;
     size_t copied = 0;
-    TRY(fetch_chunks(s, ids, len,
-                     copies ? everything(s->c) : (struct shard_fetch){ .with_payload = true },
-                     &page));
+    TRY(move_fetch_chunks(
+        s, &s->head, ids, len,
+        copies ? move_everything(s->c) : (struct shard_fetch){ .with_payload = true }, &page));
     for (size_t i = 0; i < page.len; i++) {
         struct shard_record r = page.records[i];
         out->list[out->len++] = (struct shard_guard){ .id = r.id, .version = r.version };
-        r.id = copies ? new_id(s, &r.id) : r.id;
+        r.id = copies ? move_new_id(s, &r.id) : r.id;
         if (copies && find_id(named->list, named_len, &r.id) < named_len) {
             TRY(add_digest(s, &r.payload));
             page.records[copied++] = r;
         }
     }
-    return upsert(s, page.records, copied);
+    return move_upsert(s, page.records, copied);
 }
 
 static enum shoal_err visit(struct move_step *s, const struct point_id *ids, size_t len,
@@ -331,8 +171,9 @@ static enum shoal_err visit(struct move_step *s, const struct point_id *ids, siz
 {
     *out = (struct read_chunks){ .list = arena_array(s->ctx.arena, len, sizeof(*out->list)) };
     TRY_ALLOC(out->list);
-    for (size_t at = 0; at < len; at += PAGE_LEN) {
-        TRY(visit_page(s, ids + at, len - at < PAGE_LEN ? len - at : PAGE_LEN, copies, out));
+    for (size_t at = 0; at < len; at += MOVE_PAGE_LEN) {
+        TRY(visit_page(s, ids + at, len - at < MOVE_PAGE_LEN ? len - at : MOVE_PAGE_LEN, copies,
+                       out));
     }
     return SHOAL_OK;
 }
@@ -350,7 +191,7 @@ static enum shoal_err move_chunks(struct move_step *s, const struct read_chunks 
     struct point_id *spare = next.list + next.len;
     for (size_t i = 0; i < old->len; i++) {
         ids[i] = old->list[i].id;
-        const struct point_id id = new_id(s, &ids[i]);
+        const struct point_id id = move_new_id(s, &ids[i]);
         if (find_id(spare, next.spare, &id) == next.spare) {
             spare[next.spare++] = id;
         }
@@ -361,12 +202,12 @@ static enum shoal_err move_chunks(struct move_step *s, const struct read_chunks 
     TRY(visit(s, ids, old->len, true, &copied));
     for (size_t i = 0; i < copied.len; i++) {
         const struct point_id *from = &copied.list[i].id;
-        const struct point_id to = new_id(s, from);
+        const struct point_id to = move_new_id(s, from);
         next.list[find_id(next.list, next.len, from)] = to;
         spare[find_id(spare, next.spare, &to)] = *from;
     }
     TRY(name_points(s, &next));
-    return delete_unchanged(s, copied.list, copied.len);
+    return move_delete_unchanged(s, copied.list, copied.len);
 }
 
 /* Step 7. An original that is still there may have changed, so it is copied again. */
@@ -382,7 +223,7 @@ static enum shoal_err drop_spare(struct move_step *s)
         len += find_id(next.list, next.len, &ids[len]) == next.len;
     }
     TRY(visit(s, ids, len, true, &left));
-    TRY(delete_unchanged(s, left.list, left.len));
+    TRY(move_delete_unchanged(s, left.list, left.len));
     next.spare = 0;
     return name_points(s, &next);
 }
@@ -414,14 +255,14 @@ static enum shoal_err step_chunks(struct move_step *s)
 static enum shoal_err step(struct move_step *s)
 {
     const struct unit_move *move = s->move;
-    TRY(read_head(s, documents_key_id(move->owner, move->key), &s->head));
+    TRY(move_read_head(s, documents_key_id(move->owner, move->key), &s->head));
     if (move->owner.len > 0) {
-        TRY(read_head(s, former_head_id(move->owner, move->key), &s->former));
+        TRY(move_read_head(s, former_head_id(move->owner, move->key), &s->former));
     }
     const struct json_value head = json_root(s->head.doc);
     const uint64_t copied = json_u64_or(head, MOVE_VERSION, 0);
     if (s->former.guard.version == 0) {
-        return former_head_is_marked(head) ? delete_unchanged(s, &s->head.guard, 1)
+        return former_head_is_marked(head) ? move_delete_unchanged(s, &s->head.guard, 1)
                                            : step_chunks(s);
     }
     if (s->head.guard.version == 0) {
@@ -429,28 +270,12 @@ static enum shoal_err step(struct move_step *s)
     }
     if (copied == s->former.guard.version) {
         return former_head_is_marked(head) ? confirm_head(s)
-                                           : delete_unchanged(s, &s->former.guard, 1);
+                                           : move_delete_unchanged(s, &s->former.guard, 1);
     }
     if (copied != 0 || former_head_is_awaited(head)) {
         return copy_head(s);
     }
     return move->drops_hidden ? drop_hidden(s) : step_chunks(s);
-}
-
-static enum shoal_err move_under_key(struct move_step start)
-{
-    for (unsigned i = 0; i < STEPS_MAX; i++) {
-        SCOPED(arena_release) struct arena arena = arena_make(STEP_BYTES_MAX);
-        SCOPED(release_step) struct move_step s = start;
-        s.ctx.arena = &arena;
-        const enum shoal_err rc = step(&s);
-        if (rc != SHOAL_EEXISTS && (rc != SHOAL_OK || s.is_done)) {
-            return rc;
-        }
-        err_clear(s.why);
-    }
-    return err_set(start.why, SHOAL_ECONFLICT,
-                   "the document keeps changing, or the id of its first point is taken");
 }
 
 static enum shoal_err open_part(struct gateway *g, const struct unit_move *move,
@@ -466,7 +291,7 @@ static enum shoal_err open_part(struct gateway *g, const struct unit_move *move,
 enum shoal_err unit_move(struct gateway *g, const struct unit_move *move, uint64_t deadline_ns,
                          struct errbuf *why)
 {
-    SCOPED(arena_release) struct arena arena = arena_make(STEP_BYTES_MAX);
+    SCOPED(arena_release) struct arena arena = arena_make(MOVE_STEP_BYTES_MAX);
     SCOPED(collection_unref) struct collection *part = NULL;
     TRY(open_part(g, move, &part, why));
     for (size_t i = 0; i < move->collection->groups_len; i++) {
@@ -477,28 +302,37 @@ enum shoal_err unit_move(struct gateway *g, const struct unit_move *move, uint64
             .c = part,
             .ctx = { .clock = gateway_clock(g), .deadline_ns = deadline_ns, .latest = true },
             .why = why,
+            .unit_step = step,
         };
         if (part->wants_key) {
             const struct collection_keys keys = { .list = &key, .len = 1 };
             TRY(collection_choose(part, &keys, &arena, &start.c, why));
         }
-        TRY(move_under_key(start));
+        TRY(move_run(start, step));
+        TRY(move->is_whole ? part_move_run(start) : SHOAL_OK);
     }
     return SHOAL_OK;
 }
 
 /* --- for writes ------------------------------------------------------------------------------- */
 
-static enum shoal_err read_points(const struct found_head *head, struct arena *arena,
-                                  struct named_points *out)
+/* What is left to do for a head. */
+struct move_need {
+    struct named_points points;
+    bool of_parts;
+};
+
+static enum shoal_err read_need(const struct found_head *head, struct arena *arena,
+                                struct move_need *out)
 {
     SCOPED(json_free) struct json_doc *doc = NULL;
-    *out = (struct named_points){ .len = 0 };
+    *out = (struct move_need){ .of_parts = false };
     if (head->payload.len == 0) {
         return SHOAL_OK;
     }
     TRY(payload_parse(head->payload, &doc));
-    return former_points_read(json_root(doc), arena, out);
+    out->of_parts = part_move_is_due(json_root(doc));
+    return former_points_read(json_root(doc), arena, &out->points);
 }
 
 enum shoal_err unit_move_fetch(struct gateway *g, const struct collection *c,
@@ -510,18 +344,21 @@ enum shoal_err unit_move_fetch(struct gateway *g, const struct collection *c,
     latest.latest = true;
     TRY(former_heads_fetch(c, owner, ctx, keys, len, out, why));
     for (size_t i = 0; i < len; i++) {
-        struct named_points points;
-        TRY(read_points(&out[i], ctx->arena, &points));
-        if (!out[i].has_former && !former_layout_remains(owner, &out[i].id, &points)) {
+        struct move_need need;
+        TRY(read_need(&out[i], ctx->arena, &need));
+        if (!out[i].has_former && !need.of_parts &&
+            !former_layout_remains(owner, &out[i].id, &need.points)) {
             continue;
         }
-        const struct unit_move move = {
-            .collection = c, .owner = owner, .key = keys[i], .drops_hidden = out[i].has_former
-        };
+        const struct unit_move move = { .collection = c,
+                                        .owner = owner,
+                                        .key = keys[i],
+                                        .drops_hidden = out[i].has_former,
+                                        .is_whole = true };
         TRY(unit_move(g, &move, ctx->deadline_ns, why));
         TRY(former_heads_fetch(c, owner, &latest, &keys[i], 1, &out[i], why));
-        TRY(read_points(&out[i], ctx->arena, &points));
-        if (out[i].has_former || points.is_moving) {
+        TRY(read_need(&out[i], ctx->arena, &need));
+        if (out[i].has_former || need.of_parts || need.points.is_moving) {
             return err_set_about(why, ERR_ABOUT_REQUEST, SHOAL_EUNAVAILABLE,
                                  "points of the document are being imported; repeat the request");
         }

@@ -32,14 +32,19 @@ struct unit_move {
     /* A head under today's id hides one under the former id, which is another version. Only a
      * request that changes the document may have that deleted. */
     bool drops_hidden;
+    /* The key is a document's, which is then also repaired and joined by its parts (part_move.h).
+     */
+    bool is_whole;
+    bool is_brief; /* That ends after one piece of work, and the caller asks again. */
 };
 
 /* Does nothing to a unit that is absent or has today's form. Nobody pays for it. Errors are those
  * of query_fetch and query_write_guarded, and leave the document whole. */
 SHOAL_MUST_CHECK enum shoal_err unit_move(struct gateway *g, const struct unit_move *move,
                                           uint64_t deadline_ns, struct errbuf *why);
-/* Fetches heads for a write, as former_heads_fetch. Units that the job of migration.h has not
- * reached are moved first, so each head has today's id, and its chunks have its slot. */
+/* Fetches the heads of documents for a write, as former_heads_fetch. Those that the job of
+ * migration.h has not reached get today's form first: each head has today's id, no mark, and a
+ * revision for each part, and all points have its slot. Errors are those of part_move_run. */
 SHOAL_MUST_CHECK enum shoal_err unit_move_fetch(struct gateway *g, const struct collection *c,
                                                 const struct query_context *ctx,
                                                 const struct slice *keys, size_t len,

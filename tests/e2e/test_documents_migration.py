@@ -1,7 +1,8 @@
 """Documents in the layout of 0.2.0 get today's, whole and with their readers: at a start, after a
 restore, and at a write. A kill or a full disk only delays that.
 
-Most are laid out here, through the points API. test_earlier_cluster.py has those that 0.2.0 wrote.
+Most are laid out here, through the points API. test_earlier_cluster.py has those that 0.2.0 wrote,
+and test_earlier_parts.py documents in parts.
 """
 
 import concurrent.futures
@@ -22,7 +23,7 @@ from test_embedder_change import Embedders
 
 API = "/v1/collections/docs"
 POINTS = "/collections/docs/points"
-DONE = "have today's form"
+DONE = "step=layout"
 DEBUG = ["--log-level", "debug"]
 MARKS = {"revision", "spare_ids", "copied_version"}
 type Point = dict[str, Any]
@@ -157,8 +158,8 @@ def test_a_start_converts_once_and_asks_no_model(server: Shoald, provider: Embed
     server.ok("PUT", "/v1/collections/later", {"embedder": "old-embed"})
     location = take_snapshot(server)
     server.ok("PUT", "/collections/zz/snapshots/recover", {"location": location})
-    until(lambda: server.times_logged(f'{DONE}" collection=zz'), [server])
-    assert server.times_logged(f'{DONE}" collection=docs') == 1
+    until(lambda: server.times_logged(f"collection=zz {DONE}"), [server])
+    assert server.times_logged(f"collection=docs {DONE}") == 1
 
 
 @pytest.mark.parametrize("source", ["backup", "snapshot"])
@@ -305,23 +306,6 @@ def test_the_move_of_a_head_goes_on_from_each_step(server: Shoald, state: str) -
     assert contents(points(server)) == contents([] if state == "deleted" else before)
 
 
-def test_parts_under_a_shard_key_are_converted(server: Shoald) -> None:
-    server.ok("DELETE", "/collections/docs")
-    create(server, sharding_method="custom")
-    for key in "ab":
-        server.ok("PUT", "/collections/docs/shards", {"shard_key": key})
-    parts = [[document("big") | {"part": i, "last": i == 2, "hash": "h"}] for i in range(3)]
-    before = lay_out_as_before(server, *parts, shard_key="b")
-    server.end()
-    server.start()
-    until(lambda: server.times_logged(DONE), [server])
-    now = points(server)
-    assert contents(now) == contents(before) and {p["shard_key"] for p in now} == {"b"}
-    assert len({p["id"] for p in now} & {p["id"] for p in before}) == len(parts)
-    server.ok("POST", f"{API}/documents/delete", {"documents": ["big"], "shard_key": "b"})
-    assert points(server) == []
-
-
 def test_a_write_converts_what_an_import_has_brought(server: Shoald) -> None:
     lay_out_as_before(server, [document("kept"), document("gone")])
     add_document_of_ada(server)
@@ -330,8 +314,12 @@ def test_a_write_converts_what_an_import_has_brought(server: Shoald) -> None:
     for name, owner in ("kept", ""), ("old.md", "?tenant=ada"):
         body = {"documents": [name], "readers": ["user:new"]}
         server.ok("POST", f"{API}/documents/readers{owner}", body)
-    for point in before:
-        point["payload"]["_readers"] = ["user:new"]
+    heads = {p["payload"]["document"]: p["payload"] for p in points(server)
+             if p["payload"]["chunk"] == 0}
+    for payload in (point["payload"] for point in before):
+        payload["_readers"] = ["user:new"]
+        if payload["chunk"] == 0:  # New readers make a new version.
+            payload |= {key: heads[payload["document"]][key] for key in ("version", "updated")}
     assert is_converted(server, before)
     check_converted(server, before)
 

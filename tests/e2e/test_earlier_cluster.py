@@ -131,7 +131,7 @@ def test_a_cluster_opens_whole_and_goes_on(tmp_path, commit):
     with opened(tmp_path, generator=",generator", env=env) as nodes:
         a, b, c = nodes
         if commit == "60f6744":
-            until(lambda: any(node.times_logged("have today's form") for node in nodes), nodes)
+            until(lambda: any(node.times_logged("step=layout") for node in nodes), nodes)
             check_moved(b, kept)
         for node in nodes:
             until(lambda node=node: is_whole(node, ["a", "b", "c"]), nodes, seconds=60)

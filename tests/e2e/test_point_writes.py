@@ -1,14 +1,18 @@
 """The routes of points neither open a closed point nor break a document."""
 
 import concurrent.futures
+import contextlib
+import json
 import uuid
 from collections.abc import Iterator
 from typing import Any
 
 import pytest
+from grpc_calls import Grpc
 from shoald import Shoald, rounds, until
 from test_document_writes import tenant
 from test_embedder_change import Embedders
+from test_transfer import shoal
 
 type Point = dict[str, Any]
 API = "/v1/collections/docs"
@@ -88,6 +92,17 @@ def test_a_rewrite_keeps_the_readers(server: Shoald, way: str) -> None:
     assert payload["_readers"] == HR and payload.get("n") != 1
 
 
+def test_grpc_and_an_import_keep_the_readers(server: Shoald) -> None:
+    write(server, "PUT", "", {"points": [bare(i, n=1, _readers=HR) for i in (1, 2)]})
+    with contextlib.closing(Grpc(server)) as client:
+        client.ok("Points/ClearPayload",
+                  'collection_name: "docs" wait: true points { points { ids { num: 1 } } }')
+    vector = [1] * server.ok("GET", "/collections/docs")["config"]["params"]["vectors"]["size"]
+    line = json.dumps({"id": 2, "vector": vector, "payload": {"n": 2}})
+    shoal(server, "import", "docs", stdin=line.encode())
+    assert payloads(server) == [{"_readers": HR}, {"n": 2, "_readers": HR}]
+
+
 def test_only_a_write_that_names_the_readers_changes_them(server: Shoald) -> None:
     write(server, "PUT", "", {"points": [bare(i, n=i, _readers=HR) for i in range(4)]})
     write(server, "PUT", "", {"points": [bare(0, _readers=["user:x"]), bare(1, _readers=None),
@@ -124,6 +139,21 @@ def test_deleting_a_head_deletes_its_document(server: Shoald, ada: dict[str, str
         first = {"must": [where("chunk", 0)["filter"], where("document", "gone")["filter"]]}
         write(server, "POST", "/delete", heads if by == "id" else {"filter": first})
     assert points(server) == kept
+
+
+def test_deletions_beside_writes_of_documents_leave_no_orphans(server: Shoald) -> None:
+    def keep_storing(name: str, parts: int) -> None:
+        for i in range(rounds(5, 100)):
+            with contextlib.suppress(AssertionError):  # A deletion ends an upload with 409.
+                store(server, name, parts, word=f"Word{i}")
+
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        writers = [pool.submit(keep_storing, f"d{i}", i % 2 + 1) for i in range(4)]
+        while not all(writer.done() for writer in writers):
+            write(server, "POST", "/delete", where("chunk", 0))
+        assert [writer.result() for writer in writers]
+    write(server, "POST", "/delete", where("chunk", 0))
+    assert points(server) == []
 
 
 def test_a_tenant_deletes_only_its_own_document(server: Shoald, ada: dict[str, str]) -> None:
@@ -205,3 +235,15 @@ def test_an_import_replaces_another_version(server: Shoald, exported: int, store
         assert payloads(server) == [p["payload"] for p in export]
     server.ok("POST", f"{API}/documents/delete", {"documents": ["d"]})
     assert points(server) == []
+
+
+def test_an_export_of_documents_is_imported_whole(server: Shoald, ada: dict[str, str]) -> None:
+    store(server, "d", 3)
+    store(server, "d", 2, headers=ada)
+    before = payloads(server)
+    export, _ = shoal(server, "export", "docs")
+    write(server, "POST", "/delete", {"filter": {}})
+    for _ in range(2):
+        shoal(server, "import", "docs", stdin=export)
+        assert payloads(server) == before
+    assert "Thing 2 of part 2" in server.ok("POST", f"{API}/read", {"document": "d"})["text"]
