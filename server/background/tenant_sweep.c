@@ -58,7 +58,9 @@ static enum shoal_err sweep_points(const struct collection *c, const struct quer
                                    struct errbuf *why)
 {
     struct op op = { .kind = OP_DELETE };
-    struct query_context counting = *ctx;
+    struct query_context all = *ctx;
+    all.sees_hidden = true;
+    struct query_context counting = all;
     struct query_written written;
     uint64_t count = 0;
     const uint64_t soon_ns = clock_mono_ns(ctx->clock) + ANSWER_WAIT_NS;
@@ -70,7 +72,7 @@ static enum shoal_err sweep_points(const struct collection *c, const struct quer
         return SHOAL_OK;
     }
     TRY(choose_all_keys(c, ctx->arena, &c, why));
-    TRY(query_write(c, ctx, &op, SHARD_VISIBLE, &written, why));
+    TRY(query_write(c, &all, &op, SHARD_VISIBLE, &written, why));
     *points += written.changed;
     return SHOAL_OK;
 }

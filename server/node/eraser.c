@@ -5,6 +5,7 @@
 #include "base/mem.h"
 #include "server/catalog/catalog.h"
 #include "server/directory/record_change.h"
+#include "server/node/node_expiry.h"
 #include "server/node/stray_copies.h"
 #include "shard/log/log_erase.h"
 #include "shard/shard_erase.h"
@@ -214,6 +215,7 @@ static enum shoal_err erase_owed(struct eraser *e, struct errbuf *why)
         return SHOAL_OK;
     }
     const struct stray_sweep all = { .damaged_until_s = UINT64_MAX };
+    TRY(node_expire(c->node, SLICE_LIT(""), clock_mono_ns(c->clock) + FINISH_NS, why));
     TRY(erase_now(c->node, &all, &wait, why));
     log_info("this node has done the erasure that it missed");
     return record_delete(c->directory, ERASURE_OWED_KIND, slice_from_str(id), revision,
@@ -308,10 +310,12 @@ void eraser_finish(struct eraser *e)
     choice.takes_unknown = true;
     choice.takes_text = true;
     choice.deadline_ns = wait.deadline_ns;
+    const enum shoal_err expired =
+        c->node == NULL ? SHOAL_OK : node_expire(c->node, SLICE_LIT(""), wait.deadline_ns, &why);
     const enum shoal_err erased = c->node == NULL ? SHOAL_OK : erase_shards(c->node, &choice, &why);
     const enum shoal_err dropped = erase_catalog(c->directory, false, &wait, &why);
     const enum shoal_err wiped = log_wipe(c->log, &wait, &why);
-    if (erased != SHOAL_OK || dropped != SHOAL_OK || wiped != SHOAL_OK) {
+    if (expired != SHOAL_OK || erased != SHOAL_OK || dropped != SHOAL_OK || wiped != SHOAL_OK) {
         log_warn("deleted data stays until the server runs again", LOG_ERR(why.code, &why));
     }
 }

@@ -29,8 +29,9 @@ struct eraser_config {
 /* SHOAL_ENOMEM, SHOAL_EBUSY. */
 SHOAL_MUST_CHECK enum shoal_err eraser_start(const struct eraser_config *config,
                                              struct eraser **out, struct errbuf *why);
-/* For a process that ends by itself, and may not run again for long. Erases what is due, and the
- * text that it has deleted. Blocks for half a minute at most, and logs a failure. */
+/* For a process that ends by itself, and may not run again for long. Deletes what has expired,
+ * and erases what is due, and the text that it has deleted. Blocks for half a minute at most, and
+ * logs a failure. */
 void eraser_finish(struct eraser *e);
 /* The directory and the node were stopped. NULL is fine. */
 void eraser_free(struct eraser *e);

@@ -94,6 +94,7 @@ static enum shoal_err open_parts(struct node *n, struct errbuf *why)
     n->link_watch = (struct job){
         .name = "links", .run = node__watch_links, .arg = n, .every_ms = RAFT_PROBE_MS
     };
+    TRY(node_expiry_start(n, why));
     TRY(job_start(&n->keeper, why));
     return n->post == NULL ? SHOAL_OK : job_start(&n->link_watch, why);
 }
@@ -131,6 +132,7 @@ void node_stop(struct node *n)
 {
     job_cancel(&n->keeper);
     job_cancel(&n->link_watch);
+    job_cancel(&n->expiry.job);
     mutex_lock(&n->mutex);
     n->stopping = true;
     cond_broadcast(&n->changed);
@@ -162,6 +164,7 @@ void node_close(struct node *n)
     node_stop(n);
     job_stop(&n->keeper);
     job_stop(&n->link_watch);
+    job_stop(&n->expiry.job);
     shard_split_free(n->split);
     node_use_save(n);
     for (size_t i = 0; i < n->shards.len; i++) {
@@ -341,7 +344,8 @@ bool node_shard_recall(struct node *n, uint64_t shard, struct arena *arena,
     *out = (struct shard_answer){ .rc = SHOAL_OK };
     mutex_lock(&n->mutex);
     const struct node_shard *h = node_shards__find(&n->shards, shard);
-    const bool is_known = h != NULL && h->shard == NULL && h->info != NULL && !h->leaving;
+    const bool is_known = h != NULL && h->shard == NULL && h->info != NULL && !h->leaving &&
+                          h->first_expiry_us > node_expiry_now_us(n);
     const char *info = is_known ? arena_strndup(arena, h->info, strlen(h->info)) : NULL;
     mutex_unlock(&n->mutex);
     return info != NULL &&

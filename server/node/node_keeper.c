@@ -30,6 +30,7 @@
 #include "server/node/shard_split.h"
 #include "server/node/stray_copies.h"
 #include "shard/shard_erase.h"
+#include "shard/shard_expiry.h"
 
 #include <assert.h>
 
@@ -376,6 +377,7 @@ static void close_shard(struct node *n, struct node_shard *h)
     mutex_unlock(&n->mutex);
     const bool may_close = shard_rests(shard);
     const uint32_t unerased_s = may_close ? shard_unerased_since(shard) : ERASURE_UNKNOWN;
+    const int64_t first_expiry_us = may_close ? shard_first_expiry(shard) : 0;
     if (may_close) {
         info = print_info(shard);
         shard_shelve(shard);
@@ -385,6 +387,7 @@ static void close_shard(struct node *n, struct node_shard *h)
     if (may_close) {
         h->shard = NULL;
         h->unerased_s = unerased_s;
+        h->first_expiry_us = first_expiry_us;
         node_shards__closed(&n->shards, h);
         mem_free(h->info);
         h->info = h->changed ? NULL : info;
@@ -420,6 +423,7 @@ static uint64_t look_at_shards(struct node *n)
     look_after_all(n);
     const bool some_begin = node__look_at_replicas(n);
     const bool looked = look_at_next(n);
+    node_expiry_look(n);
     if (!looked) {
         begin_round(n);
     }

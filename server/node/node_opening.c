@@ -9,6 +9,7 @@
 #include "server/node/node_restores.h"
 #include "server/node/shard_replicas.h"
 #include "shard/shard_copy.h"
+#include "shard/shard_expiry.h"
 
 #include <assert.h>
 #include <inttypes.h>
@@ -90,6 +91,7 @@ static enum shoal_err open_files(struct node *n, const struct node_shard *h,
         rc = shard_open(&config, out, why);
     }
     TRY(rc);
+    shard_set_expiry_clock(*out, (struct expiry_clock){ node_expiry_now_us, n });
     if (others != NULL) {
         replica_copy_set_shard(others->state, *out);
     }

@@ -8,6 +8,7 @@
  *     node_claim.c      whether its data directory is its own, and of this cluster
  *     node_join.c       what it tells the catalog of itself
  *     node_quota.c      whether it uses more than its quotas allow
+ *     node_expiry.c     when points expire, and their deletion
  *     eraser.c          when deleted data leaves the files
  *     node_leftovers.c  what is left of shards that were deleted while the node was away */
 #ifndef SHOAL_SERVER_NODE_PRIVATE_H
@@ -19,6 +20,7 @@
 #include "server/catalog/control/membership.h"
 #include "server/directory/vitals.h"
 #include "server/node/node.h"
+#include "server/node/node_expiry.h"
 #include "server/node/node_quota.h"
 #include "server/node/node_shards.h"
 
@@ -45,6 +47,7 @@ struct node {
     struct store_reserve *reserve; /* of all shards */
     struct job keeper;
     struct job link_watch;
+    struct node_expiry expiry;
     atomic_bool is_refilling; /* as the membership says */
     /* the link watch's */
     unsigned probes;

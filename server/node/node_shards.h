@@ -29,6 +29,7 @@ struct node_shard {
     struct node_failure *failure;    /* of the last opening; NULL: none */
     char *info;                      /* JSON of what it was like when it closed; NULL: not known */
     uint32_t unerased_s;             /* shard_unerased_since when it closed */
+    int64_t first_expiry_us;         /* shard_first_expiry when it closed; 0: not known */
     unsigned refs;
     uint64_t member;     /* it is to be this one in the group of its replicas; 0: there is none */
     uint64_t opened_as;  /* the one that it was opened as last, or tried to be */

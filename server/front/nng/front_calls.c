@@ -7,6 +7,7 @@
 #include "server/module.h"
 #include "server/node/eraser.h"
 #include "server/node/node_calls.h"
+#include "server/node/node_expiry.h"
 #include "server/node/node_quota.h"
 #include "server/node/node_use.h"
 
@@ -32,6 +33,7 @@ static const struct front_call calls[] = {
     { &node_outvote_rpc, OWNER_NODE, QUEUE_LASTING, NULL },
     { &node_used_rpc, OWNER_NODE, QUEUE_LASTING, NULL },
     { &node_quota_rpc, OWNER_NODE, QUEUE_LASTING, NULL },
+    { &node_expire_rpc, OWNER_NODE, QUEUE_LASTING, NULL },
     { &node_erase_rpc, OWNER_NODE, QUEUE_LASTING, NULL },
 
     { &lease_rpc, OWNER_LIMITS, QUEUE_QUICK, NULL },

@@ -5,10 +5,12 @@
 #include "base/scope.h"
 #include "server/backup/backups.h"
 #include "server/backup/sleep_sync.h"
+#include "server/directory/directory_version.h"
 #include "server/directory/record_change.h"
 #include "server/gateway/gateway_config.h"
 #include "server/module.h"
 #include "server/node/eraser.h"
+#include "server/node/node_expiry.h"
 #include "server/service/reply.h"
 #include "server/service/service.h"
 
@@ -32,6 +34,7 @@ struct node_receipt {
     bool will_erase;
     struct errbuf why;
     /* These belong to the node's call. */
+    const struct rpc *rpc; /* NULL: it is not asked */
     const struct gateway_config *gateway;
     const struct catalog_node *node;
     struct slice collection;
@@ -101,6 +104,9 @@ const struct json_type documents_erased_type = { JSON_OBJECT_TYPE(struct documen
 static void ask_node(void *nodes, size_t i)
 {
     struct node_receipt *r = (struct node_receipt *)nodes + i;
+    if (r->rpc == NULL) {
+        return;
+    }
     struct directory *d = r->gateway->directory;
     const struct address address = directory_address(d, r->node->url, r->node->identity);
     const bool is_local = r->gateway->node != NULL && directory_is_self(d, r->node);
@@ -110,7 +116,7 @@ static void ask_node(void *nodes, size_t i)
             return;
         }
     }
-    struct rpc_call call = { .rpc = &node_erase_rpc,
+    struct rpc_call call = { .rpc = r->rpc,
                              .request = &r->collection,
                              .reply = &r->kept,
                              .arena = &r->arena,
@@ -122,6 +128,57 @@ static void ask_node(void *nodes, size_t i)
     } else if (r->outcome != NODE_UNFINISHED) {
         err_clear(&r->why);
     }
+}
+
+static bool holds_shard(const struct catalog_collection *c, uint64_t node)
+{
+    for (size_t i = 0; c != NULL && i < c->shards_len; i++) {
+        if (catalog_shard_on(&c->shards[i], node) != NULL) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Makes a receipt for each node, and has them delete what has expired. Only a leader can, so all
+ * have to end before the first one erases. */
+static enum shoal_err begin_nodes(struct call *call, const struct catalog_map *m,
+                                  struct slice collection, struct node_receipt **out)
+{
+    const bool expires = directory_version(call_directory(call)) >= CLUSTER_0_7;
+    const struct catalog_collection *c = catalog_map_find(m, collection);
+    struct node_receipt *nodes = arena_array(call->arena, m->nodes_len, sizeof(*nodes));
+    TRY_ALLOC(nodes);
+    /* The nodes end a little early, so that the client still gets its receipt. */
+    const uint64_t end_ns = call->ctx.deadline_ns;
+    for (size_t i = 0; i < m->nodes_len; i++) {
+        const bool is_asked = expires && (collection.len == 0 || holds_shard(c, m->nodes[i].id));
+        nodes[i] = (struct node_receipt){ .name = m->nodes[i].name,
+                                          .rpc = is_asked ? &node_expire_rpc : NULL,
+                                          .gateway = gateway_parts(call->gateway),
+                                          .node = &m->nodes[i],
+                                          .collection = collection,
+                                          .arena = arena_make(TEXT_BYTES_MAX),
+                                          .deadline_ns = end_ns - ((end_ns - call->start_ns) / 8) };
+    }
+    job_each("expire-call", m->nodes_len, ask_node, nodes);
+    *out = nodes;
+    return SHOAL_OK;
+}
+
+enum shoal_err erasure_delete_expired(struct call *call, struct slice collection)
+{
+    const struct catalog_map *m = call_map(call);
+    struct node_receipt *nodes = NULL;
+    const struct node_receipt *failed = NULL;
+    TRY_ALLOC(m);
+    TRY(begin_nodes(call, m, collection, &nodes));
+    for (size_t i = 0; i < m->nodes_len; i++) {
+        failed = nodes[i].outcome == NODE_UNFINISHED ? &nodes[i] : failed;
+        arena_release(&nodes[i].arena);
+    }
+    return failed == NULL ? SHOAL_OK
+                          : err_set(&call->why, failed->why.code, "%s", failed->why.text);
 }
 
 static void put_holder(struct json_writer *w, const char *kind, struct slice name,
@@ -235,18 +292,11 @@ enum shoal_err erasure_run(struct call *call, struct slice collection,
     struct erasure_receipt *receipt = arena_array(call->arena, 1, sizeof(*receipt));
     TRY_ALLOC(m);
     TRY_ALLOC(receipt);
-    struct node_receipt *nodes = arena_array(call->arena, m->nodes_len, sizeof(*nodes));
-    TRY_ALLOC(nodes);
+    struct node_receipt *nodes = NULL;
     TRY(MODULE_HOOK(erase, call, collection));
-    /* The nodes end a little early, so that the client still gets its receipt. */
-    const uint64_t end_ns = call->ctx.deadline_ns;
+    TRY(begin_nodes(call, m, collection, &nodes));
     for (size_t i = 0; i < m->nodes_len; i++) {
-        nodes[i] = (struct node_receipt){ .name = m->nodes[i].name,
-                                          .gateway = gateway_parts(call->gateway),
-                                          .node = &m->nodes[i],
-                                          .collection = collection,
-                                          .arena = arena_make(TEXT_BYTES_MAX),
-                                          .deadline_ns = end_ns - ((end_ns - call->start_ns) / 8) };
+        nodes[i].rpc = nodes[i].outcome == NODE_CLEAN ? &node_erase_rpc : NULL;
     }
     job_each("erase-call", m->nodes_len, ask_node, nodes);
     *receipt = (struct erasure_receipt){ .nodes = nodes, .nodes_len = m->nodes_len };

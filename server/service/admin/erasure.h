@@ -22,6 +22,9 @@ extern const struct json_type documents_erased_type;
  * module's hook `erase`. */
 SHOAL_MUST_CHECK enum shoal_err erasure_run(struct call *call, struct slice collection,
                                             const struct erasure_receipt **out);
+/* Does only its first step: the nodes that answer delete what has expired. Errors as node_expire.
+ */
+SHOAL_MUST_CHECK enum shoal_err erasure_delete_expired(struct call *call, struct slice collection);
 /* Erases a further collection, and has the receipt take over each node that is not clean of it. If
  * the deletion there has failed, the receipt only becomes incomplete. */
 SHOAL_MUST_CHECK enum shoal_err erasure_run_also(struct call *call, struct slice collection,

@@ -2,6 +2,7 @@
 #include "base/patience.h"
 #include "server/cluster/replica_comparison.h"
 #include "server/module.h"
+#include "server/service/admin/erasure.h"
 #include "server/service/call.h"
 
 /* Maintenance needs every replica, and a gateway notices only after about a second that a node is
@@ -28,8 +29,10 @@ static enum shoal_err maintain(struct call *call, enum query_maintenance what, b
 static enum shoal_err optimize(struct call *call, const void *request, void *reply)
 {
     (void)request;
-    const enum shoal_err rc = MODULE_HOOK(erase, call, slice_from_str(call->part->name));
-    return rc == SHOAL_OK ? maintain(call, QUERY_OPTIMIZE, reply) : rc;
+    const struct slice name = slice_from_str(call->part->name);
+    TRY(MODULE_HOOK(erase, call, name));
+    TRY(erasure_delete_expired(call, name));
+    return maintain(call, QUERY_OPTIMIZE, reply);
 }
 
 const struct handler optimize_collection_handler = {

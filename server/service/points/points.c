@@ -5,6 +5,7 @@
 #include "server/auth/ticket.h"
 #include "server/directory/directory_version.h"
 #include "server/module.h"
+#include "server/service/points/expiry_check.h"
 #include "shard/filter/filter.h"
 #include "shard/state/kept_readers.h"
 
@@ -29,6 +30,7 @@ static bool has_odd_readers(const struct op *op)
 
 enum shoal_err points_prepare_op(struct call *call, struct op *op)
 {
+    TRY(expiry_check_op(call, op));
     const enum shoal_err rc = MODULE_HOOK(check_vectors, call, op, NULL);
     return rc == SHOAL_OK && has_odd_readers(op)
                ? call_warn(call, READERS_MEMBER " says who may read a point: what is not "
