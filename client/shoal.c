@@ -443,6 +443,7 @@ static enum shoal_err get_context(struct shoal *db, const char *collection,
                                   struct errbuf *why)
 {
     SCOPED(json_free) struct json_doc *filter = NULL;
+    SCOPED(json_free) struct json_doc *recency = NULL;
     SCOPED(json_free) struct json_doc *doc = NULL;
     SCOPED(buf_release) struct buf body = buf_make(HANDLE_BODY_MAX);
     char path[3 + HANDLE_PATH_MAX] = "/v1";
@@ -450,7 +451,10 @@ static enum shoal_err get_context(struct shoal *db, const char *collection,
     TRY(handle__read_path(path + 3, collection, "/context", handle__reading(db), why));
     TRY_PREFIX(json_parse(slice_from_str(q->filter != NULL ? q->filter : "{}"), &filter, why), why,
                "filter");
+    TRY_PREFIX(json_parse(slice_from_str(q->recency != NULL ? q->recency : "{}"), &recency, why),
+               why, "recency");
     TRY(JSON_BUILD(&body, KV("text", slice_from_str(q->text)),
+                   KV_IF(q->recency != NULL, KV("recency", json_root(recency))),
                    KV_IF(q->max_tokens > 0, KV("max_tokens", q->max_tokens)),
                    KV_IF(q->limit > 0, KV("limit", q->limit)),
                    KV_IF(q->filter != NULL, KV("filter", json_root(filter)))));

@@ -254,6 +254,7 @@ struct shoal_context_query {
     uint32_t max_tokens; /* 0: 2,000 */
     uint32_t limit;      /* of hits; 0: as many as fit */
     const char *filter;  /* JSON as in the HTTP API; NULL: none */
+    const char *recency; /* likewise: {"half_life": seconds, ..}, which prefers newer passages */
 };
 
 /* Fills a budget of tokens with the best passages of a collection of documents. *text is numbered

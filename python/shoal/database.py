@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import datetime
 import json
 import os
 import uuid
@@ -55,6 +56,7 @@ if TYPE_CHECKING:
 Filter = Mapping[str, Any]
 ShardKey = Union[int, str]
 Question = Union[str, Sequence[Mapping[str, str]]]
+Recency = float | datetime.timedelta | Mapping[str, Any]
 Effort = Literal["quick", "auto", "thorough"]
 AnswerText = Literal["bare", "marked"]
 
@@ -107,6 +109,7 @@ class Collection(EmbedderChanges, DocumentErasure, DocumentReading, DocumentWrit
         rerank: bool | None = None,
         weights: Mapping[str, float] | None = None,
         rerank_depth: int | None = None,
+        recency: Recency | None = None,
         shard_key: ShardKey | None = None,
         per_document: int | None = None,
         partial: bool = False,
@@ -119,11 +122,15 @@ class Collection(EmbedderChanges, DocumentErasure, DocumentReading, DocumentWrit
         :param rerank: False skips the reranker, and True waits longer for a busy one.
         :param weights: factors for "vectors", "words", "name" and "reranker"; each is 1 by default.
         :param rerank_depth: has the model read so many passages whole, up to 64.
+        :param recency: prefers newer passages. It is a half-life, in seconds or as a ``timedelta``,
+            or a mapping with ``half_life`` and perhaps ``weight`` and ``field``.
         :param per_document: gives at most so many passages of each document.
         :param partial: goes on without shards that do not answer, instead of raising
             ``Unavailable``. The result's ``is_complete`` tells whether all did.
         """
-        body = _request(filter, weights, rerank_depth, rerank=rerank, per_document=per_document)
+        body = _request(
+            filter, weights, rerank_depth, recency, rerank=rerank, per_document=per_document
+        )
         body.update(text=query, **_key(shard_key))
         found: list[dict[str, Any]] = []
         filter = body.get("filter")  # in its long form
@@ -161,6 +168,7 @@ class Collection(EmbedderChanges, DocumentErasure, DocumentReading, DocumentWrit
         rerank: bool | None = None,
         weights: Mapping[str, float] | None = None,
         rerank_depth: int | None = None,
+        recency: Recency | None = None,
         shard_key: ShardKey | None = None,
         show_metadata: Sequence[str] | None = None,
         partial: bool = False,
@@ -172,7 +180,7 @@ class Collection(EmbedderChanges, DocumentErasure, DocumentReading, DocumentWrit
 
         The other parameters are those of :meth:`search`.
         """
-        body = _request(filter, weights, rerank_depth, rerank=rerank, limit=limit)
+        body = _request(filter, weights, rerank_depth, recency, rerank=rerank, limit=limit)
         body.update(text=query, max_tokens=max_tokens, **_key(shard_key), **_shown(show_metadata))
         result = self._call("POST", "/context" + _arguments(partial), body)
         if result.get("truncated"):
@@ -193,6 +201,7 @@ class Collection(EmbedderChanges, DocumentErasure, DocumentReading, DocumentWrit
         trace: bool = False,
         weights: Mapping[str, float] | None = None,
         rerank_depth: int | None = None,
+        recency: Recency | None = None,
         show_metadata: Sequence[str] | None = None,
         partial: bool = False,
     ) -> AnswerStream:
@@ -202,7 +211,9 @@ class Collection(EmbedderChanges, DocumentErasure, DocumentReading, DocumentWrit
             print(text, end="")
         """
         asked = {"question" if isinstance(question, str) else "messages": question}
-        request = _request(filter, weights, rerank_depth, limit=limit, effort=effort, model=model)
+        request = _request(
+            filter, weights, rerank_depth, recency, limit=limit, effort=effort, model=model
+        )
         request.update(asked, **_key(shard_key), **_shown(show_metadata))
         request.update({"instructions": instructions} if instructions else {})
         request.update({"answer_text": answer_text} if answer_text else {})
@@ -222,6 +233,7 @@ class Collection(EmbedderChanges, DocumentErasure, DocumentReading, DocumentWrit
         trace: bool = False,
         weights: Mapping[str, float] | None = None,
         rerank_depth: int | None = None,
+        recency: Recency | None = None,
         show_metadata: Sequence[str] | None = None,
         partial: bool = False,
     ) -> Answer:
@@ -236,7 +248,7 @@ class Collection(EmbedderChanges, DocumentErasure, DocumentReading, DocumentWrit
             see the answer's ``annotations``. By default the collection decides, or it is "marked".
         :param effort: how much work it may take; "auto" if not given.
         :param trace: whether the answer's ``trace`` lists the steps that were taken.
-        :param weights: as for ``search``, and so is ``rerank_depth``.
+        :param weights: as for ``search``, and so are ``rerank_depth`` and ``recency``.
         :param show_metadata: the fields of the metadata that a language model reads.
         :param partial: as for ``search``. An answer that lacks a shard is never verified.
         """
@@ -252,6 +264,7 @@ class Collection(EmbedderChanges, DocumentErasure, DocumentReading, DocumentWrit
             trace=trace,
             weights=weights,
             rerank_depth=rerank_depth,
+            recency=recency,
             show_metadata=show_metadata,
             partial=partial,
         ) as stream:
@@ -632,11 +645,21 @@ def _create(connection: Connection, name: str, body: Mapping[str, Any]) -> None:
 
 
 def _request(
-    filter: Filter | None, weights: Mapping[str, float] | None, depth: int | None, **given: Any
+    filter: Filter | None,
+    weights: Mapping[str, float] | None,
+    depth: int | None,
+    recency: Recency | None,
+    **given: Any,
 ) -> dict[str, Any]:
     """Returns the members of a search or a question that are set."""
     filter = _filters.for_documents(filter)
     given.update(filter=filter or None, weights=dict(weights or {}) or None, rerank_depth=depth)
+    if recency is not None:
+        members = dict(recency) if isinstance(recency, Mapping) else {"half_life": recency}
+        given["recency"] = {
+            name: value.total_seconds() if isinstance(value, datetime.timedelta) else value
+            for name, value in members.items()
+        }
     return {name: value for name, value in given.items() if value is not None}
 
 

@@ -3,6 +3,7 @@
 #include "base/scope.h"
 #include "rag/answer/edition.h"
 #include "rag/answer/verify.h"
+#include "rag/retrieve/recency.h"
 
 #include <math.h>
 
@@ -167,6 +168,18 @@ static enum shoal_err draft_unverified(const struct candidates *all, struct answ
     return candidate_draft(&said, all->found, all->ctx->arena, out);
 }
 
+/* The newer answer's confidence is low just because the older has the question's words. It then
+ * has that one's, but is not verified. */
+static enum shoal_err draft_newer(const struct candidates *all, struct answer_candidate newer,
+                                  const struct answer_candidate *older, struct answer_draft *out)
+{
+    if (newer.confidence >= calibration.fitted.answer_min) {
+        return candidate_draft(&newer, all->found, all->ctx->arena, out);
+    }
+    newer.confidence = older->confidence;
+    return draft_unverified(all, newer, out);
+}
+
 /* Finds a later section that lacks the answer, unless the question names the earlier edition. */
 static enum shoal_err find_later(const struct candidates *all, const struct answer_candidate *best,
                                  struct later_section *out)
@@ -193,6 +206,12 @@ enum shoal_err rival_draft(const struct candidates *all, struct answer_draft *ou
     struct later_section later;
     bool is_alike = false;
     TRY(find_rival(all, best, &rival));
+    if (rival != NULL && recency_supersedes(rival->quotes[0].passage, best->quotes[0].passage)) {
+        return draft_newer(all, *rival, best, out);
+    }
+    if (rival != NULL && recency_supersedes(best->quotes[0].passage, rival->quotes[0].passage)) {
+        rival = NULL;
+    }
     TRY(rival != NULL ? answer_alike(best, rival, all->ctx->arena, &is_alike) : SHOAL_OK);
     if (is_alike) {
         return draft_conflict(all, *best, rival->quotes[0], out);

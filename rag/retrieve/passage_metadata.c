@@ -129,12 +129,18 @@ enum shoal_err passage_show_metadata(struct slice fields, struct arena *arena, s
     SCOPED(json_free) struct json_doc *metadata = NULL;
     struct json_value v;
     struct slice s;
-    if (fields.len == 0 || p->metadata.len == 0) {
+    const bool has_fields = fields.len > 0 && p->metadata.len > 0;
+    if (!has_fields && p->dated_s == 0) {
         return SHOAL_OK;
     }
-    TRY(json_parse(fields, &names, NULL));
-    TRY(json_parse(p->metadata, &metadata, NULL));
+    TRY(json_parse(has_fields ? fields : SLICE_LIT("[]"), &names, NULL));
+    TRY(json_parse(has_fields ? p->metadata : SLICE_LIT("{}"), &metadata, NULL));
     struct buf text = buf_make(arena->max);
+    if (p->dated_s > 0) {
+        char date[JSON_TIME_MAX];
+        json_print_time(p->dated_s, date);
+        (void)buf_printf(&text, "as of: %s", date);
+    }
     for (struct json_iter it = json_iter(json_root(names)); json_next(&it, NULL, &v);) {
         if (json_string(v, &s) && json_get_slice(json_root(metadata), s, &v)) {
             (void)buf_printf(&text, "%s%.*s: ", text.len > 0 ? "; " : "", (int)s.len, s.data);

@@ -25,7 +25,8 @@ SHOAL_MUST_CHECK enum shoal_err passages_complete_metadata(const struct collecti
                                                            struct errbuf *why);
 /* Gives a passage that has a part the metadata of another one of the same document. */
 void passage_borrow_metadata(struct passage *p, const struct passage *from);
-/* Sets p->shown to "author: Ann; year: 1999". `fields` is a JSON array of names, or empty. */
+/* Sets p->shown to "author: Ann; year: 1999". `fields` is a JSON array of names, or empty. The time
+ * that recency has found comes first, so that a model can tell which passage is newer. */
 SHOAL_MUST_CHECK enum shoal_err passage_show_metadata(struct slice fields, struct arena *arena,
                                                       struct passage *p);
 

@@ -12,10 +12,12 @@
 #include "rag/retrieve/keywords.h"
 #include "rag/retrieve/passage_metadata.h"
 #include "rag/retrieve/ranking.h"
+#include "rag/retrieve/recency.h"
 #include "rag/retrieve/signals.h"
 #include "rag/retrieve/word_index.h"
 #include "server/auth/caller.h"
 #include "server/directory/problems.h"
+#include "server/directory/vitals.h"
 #include "server/documents/payload.h"
 #include "server/gateway/gateway_config.h"
 #include "text/document.h"
@@ -512,6 +514,10 @@ static enum shoal_err find(struct gateway *g, const struct collection *c,
     const uint64_t found_ns = clock_mono_ns(ctx->clock);
     struct signals_list found = { .list = list, .len = len };
     TRY(signals_measure(c, ctx, q, &found, why));
+    if (q->tuning.recency.half_life_s > 0) {
+        const uint64_t now_s = directory_time_s(gateway_parts(g)->directory, TIME_TO_STAMP);
+        TRY(recency_measure(c, ctx, &q->tuning.recency, now_s, &found, why));
+    }
     const enum shoal_err rc = ranking_sort(model_router_for(gateway_model_router(g), ctx, c), ctx,
                                            q, &found, out, why);
     out->timings.rank_ns = clock_mono_ns(ctx->clock) - found_ns;

@@ -70,6 +70,8 @@ struct passage {
     struct slice asked_heading; /* It says what was asked (heading_match.h); empty: none does. */
     struct slice quote;         /* of the text, what the question is about; empty: not looked for */
     float signals[SIGNALS];     /* what each adds to its rank (signals.h) */
+    float boost;                /* of its relevance, by recency.h; 0: that was not asked for */
+    uint64_t dated_s;           /* the time since 1970 that has given it; 0: none */
     const struct passage_excerpt *excerpt; /* excerpt.h; NULL: none was asked for */
 };
 
@@ -112,11 +114,19 @@ enum passages_rerank {
     PASSAGES_RERANK_NOT
 };
 
+/* Prefers newer passages (recency.h). */
+struct passages_recency {
+    double half_life_s; /* 0: ages do not count */
+    double weight;
+    struct slice field; /* of the metadata, with the time; empty: when the text was stored */
+};
+
 /* A request may change the ranking by these. Zeros leave it as it is. */
 struct passages_tuning {
     const float *weights;  /* It has a factor for each signal's weight, or is NULL. */
     uint32_t rerank_depth; /* The reranker reads so many passages whole; up to PASSAGES_MAX. */
     bool by_words;         /* No embedder and no reranker is asked. */
+    struct passages_recency recency;
 };
 
 struct passages_query {

@@ -108,6 +108,8 @@ static const struct json_key passage_keys[] = {
     { JSON_FIELD_AS("signals", struct passage, signals, signals_type), .if_empty = JSON_LEFT_OUT,
       .is_there = is_explained,
       .description = "With `explain`, what each signal adds to its rank." },
+    { JSON_FIELD("boost", struct passage, boost), .if_empty = JSON_LEFT_OUT,
+      .description = "With `recency`, the factor that its age gives it; 1 for a very old one." },
     { JSON_FIELD("quote", struct passage, quote), .if_empty = JSON_LEFT_OUT,
       .description = "The part of its text that the question is about." },
     { JSON_FIELD_POINTER("excerpt", struct passage, excerpt, passage_excerpt_type),

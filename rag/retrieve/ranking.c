@@ -7,6 +7,7 @@
 #include "rag/retrieve/english.h"
 #include "rag/retrieve/heading_match.h"
 #include "rag/retrieve/keywords.h"
+#include "rag/retrieve/recency.h"
 #include "rag/retrieve/signals.h"
 
 #include <float.h>
@@ -21,6 +22,10 @@
 /* In a whole passage it overlooks the one row that answers. So it also reads so many snippets of
  * each of the first READ_MIN, and one of each up to READ_MAX. */
 #define SNIPPETS_MAX 2
+/* With recency it reads so many more: those that their age could bring to the front. With
+ * their boosts they have at least this share of the first one's relevance. */
+#define FRESH_READ_MAX 5
+#define FRESH_SHARE_MIN 0.5F
 #define TEXTS_MAX (PASSAGES_MAX + SNIPPETS_MAX * READ_MAX)
 /* A search that has not asked for the reranker waits so long for it. A late call is lost, so this
  * leaves room for a slow machine. */
@@ -59,6 +64,11 @@ static int precedence(const struct candidate *c)
     return c->passage.asked_heading.len > 0 ? 3 : c->defines ? 2 : c->has_quote;
 }
 
+static float rank_of(const struct candidate *c)
+{
+    return c->order + c->passage.signals[SIGNAL_RERANKER];
+}
+
 static int compare_candidates(const void *a, const void *b)
 {
     const struct candidate *x = a;
@@ -69,8 +79,8 @@ static int compare_candidates(const void *a, const void *b)
     if (precedence(x) != precedence(y)) {
         return precedence(y) - precedence(x);
     }
-    const float own = x->order + x->passage.signals[SIGNAL_RERANKER];
-    const float other = y->order + y->passage.signals[SIGNAL_RERANKER];
+    const float own = rank_of(x);
+    const float other = rank_of(y);
     return own != other ? (own < other) - (own > other)
                         : point_id_compare(&x->passage.id, &y->passage.id);
 }
@@ -83,7 +93,35 @@ struct ranking {
     struct candidate *list;
     size_t len;
     float reranker_weight; /* of a calibrated reranker */
+    size_t read;           /* The reranker has scored so many of the first. */
 };
+
+static void move_forward(struct ranking *r, size_t from, size_t to)
+{
+    const struct candidate moved = r->list[from];
+    memmove(&r->list[to + 1], &r->list[to], (from - to) * sizeof(moved));
+    r->list[to] = moved;
+}
+
+static bool has_recency(const struct ranking *r)
+{
+    return r->query->tuning.recency.half_life_s > 0;
+}
+
+/* Puts each candidate before the first that it passes, but before none that is worth more. */
+static void order_by_age(struct ranking *r, size_t first, size_t end)
+{
+    for (size_t i = first; i < end && !r->list[i].is_copy; i++) {
+        const struct candidate *c = &r->list[i];
+        size_t to = i;
+        for (size_t k = i; k-- > first && precedence(&r->list[k]) <= precedence(c) &&
+                           recency_worth(&r->list[k].passage) < recency_worth(&c->passage);) {
+            const float gap = rank_of(&r->list[k]) - rank_of(c);
+            to = recency_passes(&c->passage, &r->list[k].passage, gap) ? k : to;
+        }
+        move_forward(r, i, to);
+    }
+}
 
 /* The list is sorted, so the copy that fits the question best is the one that keeps its place. */
 static void move_copies_back(struct ranking *r)
@@ -168,6 +206,31 @@ static size_t count_contenders(const struct ranking *r)
     return len;
 }
 
+/* Brings behind the `len` contenders those that promise most, of the candidates that are newer than
+ * one of them. Returns the new number of contenders. */
+static size_t add_fresh_contenders(struct ranking *r, size_t len)
+{
+    float least_boost = INFINITY;
+    for (size_t i = 0; i < len; i++) {
+        least_boost = fminf(least_boost, r->list[i].passage.boost);
+    }
+    for (size_t added = 0; added < FRESH_READ_MAX && len < PASSAGES_MAX; added++) {
+        size_t best = r->len;
+        float most = FRESH_SHARE_MIN * r->list[0].passage.relevance;
+        for (size_t i = len; i < r->len && !r->list[i].is_copy; i++) {
+            const struct passage *p = &r->list[i].passage;
+            if (p->boost > least_boost && p->boost * p->relevance > most) {
+                most = p->boost * p->relevance;
+                best = i;
+            }
+        }
+        if (best < r->len) {
+            move_forward(r, best, len++);
+        }
+    }
+    return len;
+}
+
 /* Sets the reranker's signal of the first `len` candidates, which have their logits, and sorts
  * them. A calibrated reranker hardly orders the passages that it rejects: among those it only
  * prefers the question's words. The logits of another one are scaled by their own range. */
@@ -190,6 +253,7 @@ static void order_read(struct ranking *r, size_t len, const struct rank_stats *s
         p->relevance = stats->is_at_provider ? fmaxf(p->relevance, relevance(p)) : relevance(p);
     }
     qsort(r->list, len, sizeof(*r->list), compare_candidates);
+    r->read = len;
 }
 
 /* What the reranker reads: the contenders in their order, and then snippets of them. */
@@ -209,10 +273,11 @@ static enum shoal_err add_text(struct reranker_input *in, struct passage *of,
     return snippet_join(s, arena, &in->texts[in->len++]);
 }
 
-static enum shoal_err list_texts(const struct ranking *r, struct reranker_input *in)
+static enum shoal_err list_texts(struct ranking *r, struct reranker_input *in)
 {
     struct arena *arena = r->ctx->arena;
     *in = (struct reranker_input){ .contenders = count_contenders(r), .is_english = true };
+    in->contenders = has_recency(r) ? add_fresh_contenders(r, in->contenders) : in->contenders;
     for (size_t i = 0; i < in->contenders; i++) {
         struct passage *p = &r->list[i].passage;
         struct snippet whole = { .place = p->place, .text = p->text };
@@ -322,6 +387,11 @@ enum shoal_err ranking_sort(struct model_router *models, const struct query_cont
     out->is_scored = out->is_reranked = false;
     if (r.len > 0 && q->rerank != PASSAGES_RERANK_NOT && !q->tuning.by_words) {
         TRY(rerank(&r, out, why));
+    }
+    if (has_recency(&r)) {
+        qsort(r.list + r.read, r.len - r.read, sizeof(*r.list), compare_candidates);
+        order_by_age(&r, 0, r.read);
+        order_by_age(&r, r.read, r.len);
     }
     out->len = r.len < q->limit ? r.len : q->limit;
     for (size_t i = 0; i < out->len; i++) {

@@ -18,7 +18,35 @@
 #define HITS_ALWAYS_SHOWN 3
 #define ANSWER_BYTES_MAX (64u << 20)
 
-/* A weight that is no number is sent as a text, so the server's refusal names it. */
+/* A weight that is no number is sent as a text, so the server's refusal names it. The text is
+ * followed by a comma, or by its terminator. */
+static void put_weight(struct json_writer *w, struct slice text)
+{
+    char *end = NULL;
+    const double number = strtod(text.data, &end);
+    if (end == text.data + text.len && text.len > 0 && isfinite(number)) {
+        json_put_f64(w, number);
+    } else {
+        json_put_string(w, text);
+    }
+}
+
+static void put_recency(struct json_writer *w, const struct cli *cli)
+{
+    const char *weight = config_string(cli->options, "recency-weight");
+    if (!config_is_set(cli->options, "recency") && !config_is_set(cli->options, "recency-field") &&
+        weight == NULL) {
+        return;
+    }
+    json_open_object(w, "recency");
+    JSON_ADD(w, cli_option(cli, "half_life", "recency"), cli_option(cli, "field", "recency-field"));
+    if (weight != NULL) {
+        json_key(w, "weight");
+        put_weight(w, slice_from_str(weight));
+    }
+    json_end_object(w);
+}
+
 static void put_tuning(struct json_writer *w, const void *arg)
 {
     const struct cli *cli = arg;
@@ -27,6 +55,7 @@ static void put_tuning(struct json_writer *w, const void *arg)
     JSON_ADD(w, cli_option(cli, "rerank_depth", "rerank-depth"),
              cli_option(cli, "per_document", "per-document"),
              KV_IF(fields != NULL, KV_BY("show_metadata", cli_put_zones, fields)));
+    put_recency(w, cli);
     const char *at = config_string(cli->options, "weights");
     if (at == NULL) {
         return;
@@ -35,15 +64,9 @@ static void put_tuning(struct json_writer *w, const void *arg)
     for (; *at != '\0'; at += strspn(at, ", ")) {
         const size_t name_len = strcspn(at, "=,");
         const char *value = at + name_len + (at[name_len] == '=');
-        char *end = NULL;
-        const double number = strtod(value, &end);
         json_key_slice(w, slice_make(at, name_len));
         at = value + strcspn(value, ",");
-        if (end == at && end > value && isfinite(number)) {
-            json_put_f64(w, number);
-        } else {
-            json_put_string(w, slice_make(value, (size_t)(at - value)));
-        }
+        put_weight(w, slice_make(value, (size_t)(at - value)));
     }
     json_end_object(w);
 }

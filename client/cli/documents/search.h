@@ -4,7 +4,7 @@
 
 #include "client/cli/core/request.h"
 
-/* Returns the members for --rerank-depth and --weights, as far as they are given. */
+/* Returns the members for --rerank-depth, --weights and --recency, as far as they are given. */
 struct json_kv search_tuning(const struct cli *cli);
 
 /* A command's requests to one route, which on a terminal also ask for the matches. */

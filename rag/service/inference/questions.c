@@ -11,6 +11,7 @@
 #include "rag/retrieve/excerpt.h"
 #include "rag/retrieve/passage_metadata.h"
 #include "rag/retrieve/per_document.h"
+#include "rag/retrieve/recency.h"
 #include "rag/retrieve/signals.h"
 #include "rag/service/documents/known_fields.h"
 #include "rag/service/documents/source_left_out.h"
@@ -44,6 +45,9 @@ static enum shoal_err hold_to_strict_mode(struct call *call, uint32_t limit,
     JSON_FIELD_OPT("rerank_depth", s, depth), \
         .min = 1, .max = PASSAGES_MAX,        \
         .description = "How many of the best passages the reranker reads in full."
+#define RECENCY_KEY(s, recency)                         \
+    JSON_FIELD_AS("recency", s, recency, recency_type), \
+        .if_empty = JSON_LEFT_OUT, .description = "Prefers newer passages among those that fit."
 #define HIGHLIGHT_KEY(s, member) \
     JSON_FIELD_OPT("highlight", s, member), .description = "Adds an `excerpt` to each passage."
 
@@ -142,6 +146,7 @@ static const struct json_key search_keys[] = {
                      "a busy reranker." },
     { DEPTH_KEY(struct passages_query, tuning.rerank_depth) },
     { WEIGHTS_KEY(struct passages_query, tuning) },
+    { RECENCY_KEY(struct passages_query, tuning.recency) },
     { JSON_FIELD_OPT("explain", struct passages_query, explains),
       .description = "Adds `signals` to each passage." },
     { HIGHLIGHT_KEY(struct passages_query, highlights) },
@@ -228,6 +233,7 @@ static const struct json_key context_keys[] = {
     { JSON_BY("rerank", take_rerank), .type = &json_bool_type, .description = "As in a search." },
     { DEPTH_KEY(struct context_request, search.tuning.rerank_depth) },
     { WEIGHTS_KEY(struct context_request, search.tuning) },
+    { RECENCY_KEY(struct context_request, search.tuning.recency) },
     { SHOW_KEY(struct context_request, show_metadata) },
     { REQUEST_SHARD_KEY },
 };
@@ -590,6 +596,7 @@ static const struct json_key ask_keys[] = {
     { REQUEST_FILTER("filter", struct ask_body, ask.filter) },
     { DEPTH_KEY(struct ask_body, ask.tuning.rerank_depth) },
     { WEIGHTS_KEY(struct ask_body, ask.tuning) },
+    { RECENCY_KEY(struct ask_body, ask.tuning.recency) },
     { HIGHLIGHT_KEY(struct ask_body, ask.highlights) },
     { SHOW_KEY(struct ask_body, ask.show_metadata) },
     { JSON_FIELD("temperature", struct ask_body, ask.temperature), .take = take_temperature,

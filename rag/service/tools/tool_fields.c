@@ -235,13 +235,19 @@ static enum shoal_err take_value(struct json_writer *w, const struct tool_field 
     return SHOAL_OK;
 }
 
-/* Under OpenAI's strict mode a model cannot omit an argument, and gives an empty value instead. */
+/* Under OpenAI's strict mode a model cannot omit an argument, and gives an empty value instead. An
+ * object that takes zero is empty if it has at most its first member, and that is. */
 static bool is_given(struct json_value arguments, const struct tool_field *f, struct json_value *v)
 {
     struct slice text;
     double number = 0;
     if (!json_given(arguments, f->name, v)) {
         return false;
+    }
+    if (f->takes_zero && f->members != NULL && json_kind(*v) == JSON_OBJECT) {
+        struct json_value member;
+        return json_len(*v) > json_get(*v, f->members->name, &member) ||
+               is_given(*v, f->members, &member);
     }
     return f->is_required || !((json_string(*v, &text) && text.len == 0) ||
                                (f->takes_zero && json_f64(*v, &number) && number == 0));

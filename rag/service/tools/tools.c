@@ -31,6 +31,13 @@ static const struct tool_field no_fields[] = { { 0 } };
                 "Qdrant's: {\"must\":[{\"key\":\"metadata.NAME\",\"match\":{\"value\":1}}]}; " \
                 "also any, prefix, substring"
 
+static const struct tool_field recency_fields[] = {
+    { .name = "half_life", .description = "In seconds; 0: off.", .takes_zero = true }, { 0 }
+};
+#define RECENCY                                                                             \
+    .name = "recency", .description = "Prefers newer passages.", .members = recency_fields, \
+    .takes_zero = true
+
 static const struct tool_field search_arguments[] = {
     { SEARCH_TEXT },
     { .name = "max_tokens",
@@ -40,6 +47,7 @@ static const struct tool_field search_arguments[] = {
     { .name = "limit" },
     { SEARCH_GLOB },
     { SEARCH_FILTER },
+    { RECENCY },
     { 0 },
 };
 static const struct tool_field brief_search_arguments[] = {
@@ -48,9 +56,19 @@ static const struct tool_field brief_search_arguments[] = {
     { SEARCH_FILTER },   { 0 },
 };
 static const struct tool_field passage_fields[] = {
-    { .name = "document" },  { .name = "title" },       { .name = "section" }, { .name = "page" },
-    { .name = "line" },      { .name = "begin" },       { .name = "end" },     { .name = "source" },
-    { .name = "relevance" }, { .name = "unconfirmed" }, { .name = "text" },    { 0 },
+    { .name = "document" },
+    { .name = "title" },
+    { .name = "section" },
+    { .name = "page" },
+    { .name = "line" },
+    { .name = "begin" },
+    { .name = "end" },
+    { .name = "source" },
+    { .name = "relevance" },
+    { .name = "boost" },
+    { .name = "unconfirmed" },
+    { .name = "text" },
+    { 0 },
 };
 static const struct tool_field search_results[] = {
     { SHORT_FORM },
@@ -462,7 +480,7 @@ static enum shoal_err print_parameters(const struct tool *tool, struct arena *ar
         const struct tool_field *shown = strcmp(f->name, "filter") == 0 ? tool_document(tool) : f;
         struct json_value v;
         if (strcmp(f->name, tool->size.name) == 0 || f->fallback > 0 || f->preset != NULL ||
-            !json_get(schema, f->name, &v)) {
+            f->members != NULL || !json_get(schema, f->name, &v)) {
             continue;
         }
         const struct slice type = shown == f ? json_string_or(v, "type", "string")
