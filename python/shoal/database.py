@@ -32,6 +32,7 @@ from ._documents import DocumentWriting, _key, _parts
 from ._erasure import DocumentErasure, TenantErasure
 from ._library import Why, check, interruptible, lib, text
 from ._opening import connect
+from ._point_expiry import expiring
 from ._reading import DocumentReading
 from ._rollouts import EmbedderChanges, Rollouts
 from .errors import AlreadyExists, InvalidRequest, NotFound
@@ -290,6 +291,8 @@ class Collection(EmbedderChanges, DocumentErasure, DocumentReading, DocumentWrit
         ids: Sequence[PointId | uuid.UUID] | None = None,
         payloads: Sequence[Mapping[str, Any] | None] | None = None,
         using: str | None = None,
+        expires_at: datetime.datetime | str | None = None,
+        ttl: float | datetime.timedelta | None = None,
     ) -> list[PointId]:
         """Stores vectors with their payloads, and gives their ids. Those that are there already are
         replaced. When it returns, searches find them.
@@ -299,13 +302,15 @@ class Collection(EmbedderChanges, DocumentErasure, DocumentReading, DocumentWrit
         :param vectors: a list of vectors, or a NumPy array with a row for each.
         :param ids: whole numbers or UUIDs; new UUIDs if not given.
         :param using: the name of the vector, if points have several.
+        :param expires_at: when the points vanish, as a ``datetime`` or a text of RFC 3339.
+        :param ttl: the same as a time from now, in seconds or as a ``timedelta``.
         """
         rows = Matrix(vectors)
         made = [
             to_id(id)
             for id in (ids if ids is not None else [uuid.uuid4() for _ in range(rows.len)])
         ]
-        given = [None] * rows.len if payloads is None else payloads
+        given = expiring([None] * rows.len if payloads is None else payloads, expires_at, ttl)
         texts = [None if payload is None else to_json(payload) for payload in given]
         if not len(made) == len(texts) == rows.len:
             raise InvalidRequest("there must be as many ids and payloads as vectors")

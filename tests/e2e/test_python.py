@@ -52,6 +52,17 @@ def test_the_examples_of_the_manual_print_what_it_says(home):
     assert len(wanted) > 3
 
 
+def test_points_expire(shoal, db):
+    points = db["points"]
+    points.upsert([[1, 0]], ids=[1], ttl=3600)
+    points.upsert([[1, 0]], ids=[2], payloads=[{"a": 1}], expires_at="2001-01-01T00:00:00Z")
+    (left,) = points.nearest([1, 0])
+    assert left.id == 1 and "_expires_at" in left.payload
+    for wrong in {"ttl": 0}, {"ttl": 1, "expires_at": "2001-01-01"}, {"expires_at": "soon"}:
+        with pytest.raises(shoal.InvalidRequest):
+            points.upsert([[1, 0]], **wrong)
+
+
 def test_the_readme_makes_a_context(home, tmp_path):
     use = (ROOT / "README.md").read_text().partition("# Context for your own model\n")[2]
     (_, program), (_, wanted), *_ = FENCE.findall(use)
@@ -182,8 +193,9 @@ def test_a_server_does_the_same(shoal, home, server):
         assert [d.id for d in db.documents(filter=by_ann)] == ["x"]
         assert [p.document for p in db.search("bread", filter=by_ann)] == ["x"]
         assert db.search("sourdough", weights={"vectors": 0})[0].document == "x"
+        assert db.search("sourdough", recency=3600)[0].document == "x"
         for call in db.search, db.ask:
-            for name, wrong in ("weights", {"words": -1}), ("rerank_depth", 65):
+            for name, wrong in ("weights", {"words": -1}), ("rerank_depth", 65), ("recency", 0):
                 with pytest.raises(shoal.Error, match=name):
                     call("bread", **{name: wrong})
         assert db.remove("x", "y") == 1 and len(db.documents()) == 2
