@@ -127,6 +127,8 @@ class Passage:
     metadata: Mapping[str, Any] = field(default_factory=dict, hash=False)
     #: They are over 64 KiB, and so are only in the list of documents.
     metadata_omitted: bool = field(default=False, repr=False)
+    #: With ``recency``, the factor that its age gives it.
+    boost: float | None = field(default=None, repr=False)
 
     @property
     def place(self) -> str:

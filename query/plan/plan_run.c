@@ -9,13 +9,19 @@
  *
  * What a prefetch finds is merged over all shards before it is used, so that an answer does not
  * depend on how many there are. Points that were asked with are left out here and not by a filter,
- * which would cost the shards a bitmap: a leaf asks for as many more. */
+ * which would cost the shards a bitmap: a leaf asks for as many more.
+ *
+ * A write that takes points away between two steps may have shown others in their place, as the
+ * commit of a document does. The plan is then run again, or the answer would have neither. */
 #include "query/plan/plan_run.h"
 
 #include "query/query_read.h"
 
 #include <assert.h>
 #include <inttypes.h>
+
+/* After so many runs, the points that are left are the answer. */
+#define RUNS_MAX 4U
 
 /* --- layout ----------------------------------------------------------------------------------- */
 
@@ -222,6 +228,7 @@ static enum shoal_err fetch_records(struct plan_run *run, struct query_answer *o
             at++;
         }
     }
+    run->has_lost = run->has_lost || kept < out->len;
     out->len = kept;
     return SHOAL_OK;
 }
@@ -304,9 +311,9 @@ static enum shoal_err check_and_lay_out(struct plan_run *run)
     return plan__filter_of_answer(run->ctx, &run->plan->root, &run->filter);
 }
 
-enum shoal_err query_run(const struct collection *c, const struct query_context *ctx,
-                         const struct query_plan *plan, struct query_answer *out,
-                         struct errbuf *why)
+static enum shoal_err run_once(const struct collection *c, const struct query_context *ctx,
+                               const struct query_plan *plan, struct query_answer *out,
+                               bool *is_outdated, struct errbuf *why)
 {
     struct plan_run run = { .collection = c, .ctx = ctx, .plan = plan, .why = why };
     *out = (struct query_answer){ 0 };
@@ -346,5 +353,17 @@ done:
     }
     out->coverage = coverage_of(c, ctx->partial);
     assert(rc != SHOAL_OK || out->len <= plan->root.limit);
+    *is_outdated = run.has_lost && !coverage_is_partial(&out->coverage);
     return rc;
+}
+
+enum shoal_err query_run(const struct collection *c, const struct query_context *ctx,
+                         const struct query_plan *plan, struct query_answer *out,
+                         struct errbuf *why)
+{
+    bool is_outdated = true;
+    for (unsigned i = 0; is_outdated && i < RUNS_MAX; i++) {
+        TRY(run_once(c, ctx, plan, out, &is_outdated, why));
+    }
+    return SHOAL_OK;
 }

@@ -45,7 +45,8 @@ struct plan_run {
     size_t excluded_len;
     const struct filter *filter; /* of the answer (plan__filter_of_answer) */
     struct query_coverage coverage;
-    bool few; /* at most SEARCH_K_MAX points match the filter, so any limit is allowed */
+    bool few;      /* at most SEARCH_K_MAX points match the filter, so any limit is allowed */
+    bool has_lost; /* A point has gone between two steps. */
     struct errbuf *why;
 };
 

@@ -444,6 +444,22 @@ static void keep_versions(const struct plan_step *step, struct shard_hit *found,
     }
 }
 
+/* Points without a score either lack the vector, or have gone. Only a fetch tells which. */
+static enum shoal_err note_lost(struct plan_run *run, const struct shard_hit *listed, size_t len)
+{
+    static const struct shard_fetch nothing;
+    struct query_points points;
+    struct query_records found;
+    TRY(query__points_room(run->ctx, len, &points));
+    for (size_t i = 0; i < len; i++) {
+        query__points_add(&points, &listed[i].id, listed[i].version, listed[i].shard);
+    }
+    TRY(query__fetch_partial(run->collection, run->ctx, &points, &nothing, &run->coverage, &found,
+                             run->why));
+    run->has_lost = run->has_lost || found.len < len;
+    return SHOAL_OK;
+}
+
 /* Scores the union of what the prefetches found, by vectors or by a formula. */
 static enum shoal_err score_anew(struct plan_run *run, struct plan_step *step)
 {
@@ -470,6 +486,9 @@ static enum shoal_err score_anew(struct plan_run *run, struct plan_step *step)
     }
     fanout_run(&step->ask.fanout);
     rc = take_answer(run, step);
+    if (rc == SHOAL_OK && !q.has_threshold && step->ask.len < len && step->ask.len < q.k) {
+        rc = note_lost(run, all, len);
+    }
     if (rc != SHOAL_OK) {
         return rc;
     }

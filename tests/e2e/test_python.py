@@ -193,7 +193,7 @@ def test_a_server_does_the_same(shoal, home, server):
         assert [d.id for d in db.documents(filter=by_ann)] == ["x"]
         assert [p.document for p in db.search("bread", filter=by_ann)] == ["x"]
         assert db.search("sourdough", weights={"vectors": 0})[0].document == "x"
-        assert db.search("sourdough", recency=3600)[0].document == "x"
+        assert db.search("sourdough", recency=3600)[0].boost > 2.9
         for call in db.search, db.ask:
             for name, wrong in ("weights", {"words": -1}), ("rerank_depth", 65), ("recency", 0):
                 with pytest.raises(shoal.Error, match=name):

@@ -11,6 +11,7 @@
 #include "base/mem.h"
 #include "query/channel_ops.h"
 #include "query/query.h"
+#include "shard/filter/filter.h"
 #include "tests/support/clock_manual.h"
 
 #include <stdio.h>
@@ -28,6 +29,7 @@ struct script {
     struct shard_hit hits[ROOM];
     size_t hits_len;
     uint64_t gone; /* id that FETCH no longer finds; 0: none */
+    bool learns;   /* Once FETCH has missed that id, searches no longer find it either. */
     struct op last_op;
     enum shard_request_kind maintained;
     unsigned calls;
@@ -47,6 +49,16 @@ struct fixture {
     struct errbuf why;
 };
 
+static void forget_hit(struct script *s)
+{
+    size_t kept = 0;
+    for (size_t i = 0; i < s->hits_len; i++) {
+        s->hits[kept] = s->hits[i];
+        kept += !s->learns || s->hits[i].id.value.num != s->gone;
+    }
+    s->hits_len = kept;
+}
+
 static enum shoal_err script_fetch(struct script *s, struct channel_call *call)
 {
     size_t len = call->request.fetch.len;
@@ -56,6 +68,7 @@ static enum shoal_err script_fetch(struct script *s, struct channel_call *call)
     for (size_t i = 0; i < len; i++) {
         const struct point_id *id = &call->request.fetch.ids[i];
         if (id->value.num == s->gone) {
+            forget_hit(s);
             continue;
         }
         char *text = arena_alloc(&call->arena, 32);
@@ -322,6 +335,36 @@ static void test_a_winner_deleted_meanwhile_is_dropped(void **state)
     }
 }
 
+static void test_a_query_that_loses_a_winner_is_run_again(void **state)
+{
+    struct fixture *f = *state;
+    deal_hits(f, 12);
+    for (size_t i = 0; i < SHARDS; i++) {
+        f->scripts[i]->gone = 3;
+        f->scripts[i]->learns = true;
+    }
+    struct query_search q = search();
+    struct query_answer a;
+    assert_int_equal(query_search(f->collection, &f->ctx, &q, &a, &f->why), SHOAL_OK);
+    assert_int_equal(a.len, 5);
+    assert_int_equal(a.hits[4].id.value.num, 6);
+}
+
+static void test_a_guarded_filter_goes_only_to_the_shard_of_its_guard(void **state)
+{
+    struct fixture *f = *state;
+    struct query_written w;
+    struct op op = { .kind = OP_DELETE };
+    const struct shard_guard guard = { .id = point_id_num(1) };
+    const size_t own = collection_shard_of(f->collection, &f->collection->groups[0], &guard.id);
+    assert_int_equal(filter_has_id(&guard.id, 1, &f->arena, &op.filter), SHOAL_OK);
+    assert_int_equal(query_write_guarded(f->collection, &f->ctx, &op, &guard, 1, &w, &f->why),
+                     SHOAL_OK);
+    for (size_t i = 0; i < SHARDS; i++) {
+        assert_int_equal(f->scripts[i]->calls, i == own);
+    }
+}
+
 static void test_a_shard_that_loses_its_records_lowers_the_coverage(void **state)
 {
     struct fixture *f = *state;
@@ -578,6 +621,8 @@ int main(void)
         CASE(test_no_shard_at_all_is_an_error),
         CASE(test_a_refusal_by_one_shard_fails_the_request),
         CASE(test_a_winner_deleted_meanwhile_is_dropped),
+        CASE(test_a_query_that_loses_a_winner_is_run_again),
+        CASE(test_a_guarded_filter_goes_only_to_the_shard_of_its_guard),
         CASE(test_a_shard_that_loses_its_records_lowers_the_coverage),
         CASE(test_shards_lost_in_different_steps_add_up),
         CASE(test_bad_requests_reach_no_shard),
