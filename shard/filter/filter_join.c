@@ -10,6 +10,7 @@
 #include "shard/filter/filter_lookup.h"
 #include "shard/filter/filter_tree.h"
 #include "shard/filter/filter_verdict.h"
+#include "shard/segment/generation.h"
 
 #include <stdlib.h>
 
@@ -283,8 +284,14 @@ enum shoal_err filter_join_matches(const struct filter_bound *b, const struct fi
 
 struct joining {
     struct postings *postings;
+    const struct generation *g;
+    uint32_t field;
     const struct verdict *verdict;
     struct rows_union may_match, may_fail; /* by their heads */
+    uint64_t steps_left;                   /* over the heads */
+    bool is_cut;
+    enum shoal_err rc;
+    struct errbuf *why;
 };
 
 static enum shoal_err join_block(void *arg, struct slice head, const struct rows_block *block,
@@ -293,7 +300,10 @@ static enum shoal_err join_block(void *arg, struct slice head, const struct rows
     struct joining *j = arg;
     struct point_id id = { .kind = POINT_ID_UUID };
     struct state_point p;
-    *enough = false;
+    *enough = j->is_cut = j->steps_left-- == 0;
+    if (j->is_cut) {
+        return SHOAL_OK;
+    }
     if (head.len != sizeof(id.value.uuid)) {
         return err_set(why, SHOAL_ECORRUPT, "state.mdb: a posting names no head");
     }
@@ -307,20 +317,61 @@ static enum shoal_err join_block(void *arg, struct slice head, const struct rows
     return rows_has(&j->verdict->sure, p.row) ? SHOAL_OK : rows_union_add(&j->may_fail, block);
 }
 
+static enum shoal_err add_sharers(struct joining *j, uint64_t row)
+{
+    struct row_place place;
+    struct point_id id;
+    struct rows sharers = rows_none();
+    if (!generation_find(j->g, row, &place)) {
+        return SHOAL_OK;
+    }
+    TRY(generation_id(j->g, &place, &id));
+    if (id.kind == POINT_ID_UUID) {
+        TRY(postings_head(j->postings, j->field, slice_make(id.value.uuid, sizeof(id.value.uuid)),
+                          &sharers, j->why));
+    }
+    for (size_t i = 0; i < sharers.len; i++) {
+        TRY(rows_union_add(&j->may_match, &sharers.blocks[i]));
+    }
+    return SHOAL_OK;
+}
+
+static void join_row(void *arg, uint64_t row)
+{
+    struct joining *j = arg;
+    j->rc = j->rc == SHOAL_OK ? add_sharers(j, row) : j->rc;
+}
+
+/* If a point without the field fails the condition, only the heads that may match count. */
+static enum shoal_err ask_heads(struct lookup *l, const struct filter_condition *c,
+                                struct joining *j)
+{
+    static const struct filter_point nobody;
+    const bool may_go_by_rows = l->g != NULL && !c->kind->holds(l->bound, c, &nobody, NULL);
+    j->steps_left = may_go_by_rows ? rows_count(&j->verdict->maybe) : UINT64_MAX;
+    TRY(postings_heads(&l->postings, j->field, join_block, j, j->why));
+    if (j->is_cut) {
+        rows_each_between(&j->verdict->maybe, 0, l->rows, join_row, j);
+    }
+    return j->rc;
+}
+
 /* The index cannot tell whether a head names a point. So a row is decided only where the point by
  * itself and its head agree. */
-enum shoal_err filter__join_verdict(struct lookup *l, const struct field *field, struct verdict *v,
+enum shoal_err filter__join_verdict(struct lookup *l, const struct filter_condition *c,
+                                    const struct field *field, struct verdict *v,
                                     struct errbuf *why)
 {
     struct arena *arena = l->postings.arena;
-    struct joining j = { &l->postings, v, { .arena = arena }, { .arena = arena } };
+    struct joining j = { &l->postings,       l->g,      field->number, v, { .arena = arena },
+                         { .arena = arena }, .why = why };
     struct rows may_match;
     struct rows may_fail;
     struct rows open;
     if (!slice_is(field->path.steps[0].key, SHARED_MEMBER) || verdict_is_unknown(v)) {
         return SHOAL_OK;
     }
-    TRY(postings_heads(&l->postings, field->number, join_block, &j, why));
+    TRY(ask_heads(l, c, &j));
     if (j.may_match.len + j.may_fail.len == 0) {
         return SHOAL_OK;
     }

@@ -5,7 +5,8 @@
  * that it names, since anybody may write the id of another's head into a payload.
  *
  * A payload index lists the points that lack its field under the ids of their heads. So what it
- * says of a head narrows down which of those points are read.
+ * says of a head narrows down which of those points are read. That takes a step for each such head,
+ * or for each row that the index has found, if these are fewer.
  *
  * Threads: a join belongs to one thread and one transaction. It lives in the arena. */
 #ifndef SHOAL_SHARD_FILTER_JOIN_H
@@ -15,6 +16,7 @@
 #include "shard/state/state.h"
 
 struct field;
+struct filter_condition;
 struct lookup;
 struct verdict;
 
@@ -34,7 +36,8 @@ SHOAL_MUST_CHECK enum shoal_err filter_join_matches(const struct filter_bound *b
 bool filter_join_is_used(const struct filter_join *j);
 
 /* Corrects what the index of `field` has said of a condition, for the points that lack it. */
-enum shoal_err filter__join_verdict(struct lookup *l, const struct field *field, struct verdict *v,
+enum shoal_err filter__join_verdict(struct lookup *l, const struct filter_condition *c,
+                                    const struct field *field, struct verdict *v,
                                     struct errbuf *why);
 
 #endif

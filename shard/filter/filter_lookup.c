@@ -53,7 +53,8 @@ static enum shoal_err look_up_path(struct lookup *l, const struct filter_conditi
     if (field != NULL && field_is_filled(field, l->g)) {
         assert(c->kind->look_up != NULL);
         rc = c->kind->look_up(l, c, field, out, why);
-        rc = rc == SHOAL_OK ? verdict__checked(filter__join_verdict(l, field, out, why), why) : rc;
+        rc = rc == SHOAL_OK ? verdict__checked(filter__join_verdict(l, c, field, out, why), why)
+                            : rc;
         if (rc != SHOAL_OK) {
             return rc;
         }

@@ -243,6 +243,13 @@ enum shoal_err postings_value(struct postings *p, uint32_t field, struct slice v
     return read_value(p, &head, out, why);
 }
 
+enum shoal_err postings_head(struct postings *p, uint32_t field, struct slice uuid,
+                             struct rows *out, struct errbuf *why)
+{
+    const struct posting_key head = posting__head(field, POSTING_HEAD, uuid);
+    return read_value(p, &head, out, why);
+}
+
 enum shoal_err postings_trait(struct postings *p, uint32_t field, enum posting_trait trait,
                               struct rows *out, struct errbuf *why)
 {

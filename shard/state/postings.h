@@ -94,6 +94,9 @@ enum shoal_err postings_files(struct postings *p, uint32_t field, posting_value_
  */
 enum shoal_err postings_heads(struct postings *p, uint32_t field, posting_value_fn *each, void *arg,
                               struct errbuf *why);
+/* The rows of one of these heads. */
+enum shoal_err postings_head(struct postings *p, uint32_t field, struct slice uuid,
+                             struct rows *out, struct errbuf *why);
 /* Adds the rows with a code in low..high. */
 enum shoal_err postings_range(struct postings *p, uint32_t field, uint64_t low, uint64_t high,
                               struct rows_union *out, struct errbuf *why);
