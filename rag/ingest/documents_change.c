@@ -6,10 +6,12 @@
 #include "base/point/hidden_members.h"
 #include "base/scope.h"
 #include "query/readers.h"
+#include "rag/ingest/documents_facts.h"
 #include "rag/ingest/documents_write.h"
 #include "server/directory/directory_version.h"
 #include "server/documents/payload.h"
 #include "server/gateway/gateway_config.h"
+#include "shard/filter/filter_term.h"
 
 #define GROUP_MAX 32 /* documents whose heads are read together */
 /* An op takes no further document once the patches of its heads have so many bytes. */
@@ -17,6 +19,7 @@
 
 /* One document in one try. */
 struct change_plan {
+    struct slice id;
     const struct documents_head *head;
     struct document_outcome *outcome;
     struct slice for_all, for_head; /* JSON objects */
@@ -31,7 +34,6 @@ struct change_group {
     bool is_done[GROUP_MAX];
     bool is_scattered[GROUP_MAX];
     uint64_t tried[GROUP_MAX]; /* the version that an op was to give; 0: none */
-    bool heads_differ;         /* All shards can give a head a patch of its own. */
 };
 
 /* --- plans ------------------------------------------------------------------------------------ */
@@ -39,18 +41,6 @@ struct change_group {
 static struct slice or_null(struct slice json)
 {
     return json.len == 0 ? SLICE_LIT("null") : json;
-}
-
-static struct slice stored_readers(struct slice given)
-{
-    return slice_is(given, DOCUMENT_EVERYBODY) ? SLICE_LIT("")
-           : slice_is(given, "[]")             ? SLICE_LIT(READERS_NOBODY)
-                                               : given;
-}
-
-static bool is_new(struct slice given, struct slice stored)
-{
-    return given.len > 0 && !slice_equal(given, stored);
 }
 
 static enum shoal_err check(const struct documents_writer *w, const struct document_in *d,
@@ -66,7 +56,7 @@ static enum shoal_err check(const struct documents_writer *w, const struct docum
                             : SHOAL_OK;
     }
     TRY(document_check_lengths(d, why));
-    if (is_new(d->title, head->title)) {
+    if (d->title.len > 0 && !slice_equal(d->title, head->title)) {
         return err_refuse(why, "title: it is embedded with each passage, so give the text as well");
     }
     return d->expires_at == 0 && d->set.len == 0 && !d->has_if_version
@@ -75,15 +65,16 @@ static enum shoal_err check(const struct documents_writer *w, const struct docum
                                    "expires_at, set or if_version", why);
 }
 
-static enum shoal_err put_metadata(const struct change_group *group, const struct document_in *d,
-                                   const struct documents_head *head, struct arena *arena,
+static enum shoal_err put_metadata(struct documents_writer *w, const struct document_in *d,
+                                   bool replaces, const struct documents_head *head,
                                    struct json_writer *for_all, struct json_writer *for_head,
                                    struct errbuf *why)
 {
+    struct arena *arena = &w->scratch;
     struct document_metadata next = head->metadata;
     bool is_changed = false;
-    const enum shoal_err changed = documents_metadata_change(d->metadata, group->request->replaces,
-                                                             arena, &next, &is_changed);
+    const enum shoal_err changed = documents_metadata_change(d->metadata, replaces, arena, &next,
+                                                             &is_changed);
     TRY(changed == SHOAL_ETOOBIG
             ? err_set(why, changed, "metadata: `%.*s` would have over %u bytes", (int)d->id.len,
                       d->id.data, DOCUMENT_METADATA_MAX)
@@ -92,8 +83,8 @@ static enum shoal_err put_metadata(const struct change_group *group, const struc
         return SHOAL_OK;
     }
     struct slice of_chunks = next.all;
-    TRY(group->heads_differ ? documents_chunk_metadata(next.all, &head->id, arena, &of_chunks)
-                            : SHOAL_OK);
+    TRY(w->is_upgraded ? documents_chunk_metadata(next.all, &head->id, arena, &of_chunks)
+                       : SHOAL_OK);
     json_member_raw(for_all, "metadata", or_null(of_chunks));
     JSON_ADD(for_head, KV_IF(!slice_equal(of_chunks, next.all), KV_RAW("metadata", next.all)),
              KV_RAW(DOCUMENT_GIVEN_FIELDS, or_null(next.given_fields)));
@@ -106,8 +97,7 @@ static enum shoal_err make_plan(struct documents_writer *w, const struct change_
                                 struct change_plan *plan, struct errbuf *why)
 {
     const struct documents_head *head = plan->head;
-    const struct slice readers = stored_readers(d->readers);
-    const uint64_t expires_at = d->expires_at == DOCUMENT_NEVER ? 0 : d->expires_at;
+    struct document_facts next = documents_facts_of(head);
     char expiry[JSON_TIME_MAX];
     SCOPED(buf_release) struct buf all_text = { 0 };
     SCOPED(buf_release) struct buf head_text = { 0 };
@@ -119,25 +109,31 @@ static enum shoal_err make_plan(struct documents_writer *w, const struct change_
     }
     json_begin_body(&for_all, &all_text, w->scratch.max);
     json_begin_body(&for_head, &head_text, w->scratch.max);
-    TRY(d->metadata.len > 0 ? put_metadata(group, d, head, &w->scratch, &for_all, &for_head, why)
-                            : SHOAL_OK);
-    json_print_time(expires_at, expiry);
+    TRY(d->metadata.len > 0
+            ? put_metadata(w, d, group->request->replaces, head, &for_all, &for_head, why)
+            : SHOAL_OK);
+    documents_facts_take(d, &next);
+    json_print_time(next.expires_at, expiry);
     JSON_ADD(&for_all,
-             KV_IF(d->readers.len > 0 && !slice_equal(readers, head->readers),
-                   KV_RAW(READERS_MEMBER, or_null(readers))),
-             KV_IF(d->expires_at > 0 && expires_at != head->expires_at,
-                   KV(EXPIRES_MEMBER, expires_at > 0 ? expiry : NULL)),
-             KV_IF(is_new(d->source, head->source), KV(PAYLOAD_SOURCE, d->source)));
-    JSON_ADD(&for_head, KV_IF(is_new(d->set, head->set), KV(DOCUMENT_SET_MEMBER, d->set)));
+             KV_IF(!slice_equal(next.readers, head->readers),
+                   KV_RAW(READERS_MEMBER, or_null(next.readers))),
+             KV_IF(next.expires_at != head->expires_at,
+                   KV(EXPIRES_MEMBER, next.expires_at > 0 ? expiry : NULL)),
+             KV_IF(!slice_equal(next.source, head->source), KV(PAYLOAD_SOURCE, next.source)));
+    JSON_ADD(&for_head,
+             KV_IF(!slice_equal(next.set, head->set), KV(DOCUMENT_SET_MEMBER, next.set)));
     if (all_text.len + head_text.len > 2 * strlen("{")) {
         plan->version = documents_next_version(head, now_ns);
         documents_put_version(&for_head, plan->version);
+        char request[DOCUMENTS_DIGEST_LEN + 1];
+        documents_print_request(w->batch, request);
+        JSON_ADD(&for_head, KV_IF(d->has_if_version, KV("request", request)));
     }
     json_end_object(&for_all);
     json_end_object(&for_head);
     TRY(buf_keep(&all_text, &w->scratch, &plan->for_all));
     TRY(buf_keep(&head_text, &w->scratch, &plan->for_head));
-    return group->heads_differ
+    return w->is_upgraded
                ? SHOAL_OK
                : documents_merge(plan->for_head, plan->for_all, &w->scratch, &plan->for_all);
 }
@@ -161,28 +157,39 @@ static enum shoal_err add_parts(struct documents_writer *w, const struct documen
 {
     SCOPED(arena_release) struct arena arena = arena_make(w->scratch.max);
     struct query_context ctx = w->ctx;
+    const struct collection *all = NULL;
     ctx.arena = &arena;
+    TRY(documents_unrestricted(w, &all, why));
     for (uint32_t number = 1; number < head->revisions_len; number++, arena_reset(&arena)) {
         struct documents_head part;
-        TRY(documents_head_fetch_part(w->collection, &ctx, head, number, &part, why));
+        TRY(documents_head_fetch_part(all, &ctx, head, number, &part, why));
         TRY(add_points(l, &part, &w->scratch));
     }
     return SHOAL_OK;
 }
 
-/* Selects the points that the plans change. They all have the same `for_all`. */
+/* Selects the points that the plans change, which all have the same `for_all`. A head cannot claim
+ * the points of another document. */
 static enum shoal_err select_points(struct documents_writer *w, const struct change_plan *plans,
                                     size_t len, const struct filter **out, struct errbuf *why)
 {
     struct point_list l = { .len = 0 };
+    struct point_id heads[GROUP_MAX];
+    struct scalar *names = arena_array(&w->scratch, len, sizeof(*names));
+    TRY_ALLOC(names);
     for (const struct change_plan *p = plans; p < plans + len; p++) {
+        heads[p - plans] = p->head->id;
+        names[p - plans] = (struct scalar){ .kind = SCALAR_TEXT, .text = p->id };
         TRY(ARRAY_PUSH(&w->scratch, l.ids, l.len, &l.cap, p->head->id));
         if (!slice_is(p->for_all, "{}")) {
             TRY(add_points(&l, p->head, &w->scratch));
             TRY(add_parts(w, p->head, &l, why));
         }
     }
-    return filter_has_id(l.ids, l.len, &w->scratch, out);
+    return filter_build(
+        WHERE_ALL(WHERE_HAS_ID(l.ids, l.len),
+                  WHERE_ANY(WHERE_HAS_ID(heads, len), WHERE_IN(PAYLOAD_DOCUMENT, names, len))),
+        &w->scratch, out);
 }
 
 static enum shoal_err write_plans(struct documents_writer *w, const struct change_plan *plans,
@@ -190,7 +197,6 @@ static enum shoal_err write_plans(struct documents_writer *w, const struct chang
 {
     struct op op = { .kind = OP_SET_PAYLOAD, .payloads = &plans->for_all };
     struct shard_guard guards[GROUP_MAX];
-    struct query_written written;
     SCOPED(buf_release) struct buf patches = { 0 };
     struct json_writer json;
     json_begin_body(&json, &patches, w->scratch.max);
@@ -198,15 +204,13 @@ static enum shoal_err write_plans(struct documents_writer *w, const struct chang
         char id[POINT_ID_TEXT_MAX];
         (void)point_id_print(&plans[i].head->id, id);
         json_member_raw(&json, id, plans[i].for_head);
-        guards[i] = (struct shard_guard){ plans[i].head->id, plans[i].head->version };
+        guards[i] = documents_guard(plans[i].head);
     }
     json_end_object(&json);
     TRY(patches.failed);
     op.patches = heads_differ ? buf_slice(&patches) : op.patches;
     TRY(select_points(w, plans, len, &op.filter, why));
-    const struct rand_source *r = gateway_rand(w->batch->gateway);
-    r->fill(r->arg, op.id, sizeof(op.id));
-    return query_write_guarded(w->collection, &w->ctx, &op, guards, len, &written, why);
+    return documents_write(w, (struct guarded_op){ op, guards, len, true }, NULL, why);
 }
 
 /* Returns how many of the plans share an op with the first. */
@@ -236,7 +240,8 @@ static enum shoal_err change_scattered_parts(struct documents_writer *w, void *i
     for (uint32_t number = 1; head.revisions_len == 0 && number < head.parts; number++) {
         struct documents_head part;
         TRY(documents_head_fetch_part(w->collection, &w->ctx, &head, number, &part, why));
-        const struct change_plan plan = { .head = &part, .for_all = patch, .for_head = patch };
+        const struct change_plan plan = { head.document, &part, .for_all = patch,
+                                          .for_head = patch };
         TRY(part.is_there ? write_plans(w, &plan, 1, false, why) : SHOAL_OK);
     }
     return SHOAL_OK;
@@ -284,9 +289,13 @@ static enum shoal_err change_group(struct documents_writer *w, void *arg, struct
         }
         *outcome = (struct document_outcome){ .id = ids[i], .change = DOCUMENT_UNCHANGED };
         outcome->version = heads[i].is_there ? heads[i].record_version : 0;
+        if (list[i].has_if_version && documents_is_repeat(w->batch, &heads[i])) {
+            outcome->change = DOCUMENT_REPLACED;
+            continue;
+        }
         group->is_scattered[i] = heads[i].parts > 1 && heads[i].revisions_len == 0;
         plans[len] = (struct change_plan){
-            &heads[i], outcome, .is_alone = list[i].has_if_version || heads[i].parts > 1
+            ids[i], &heads[i], outcome, .is_alone = list[i].has_if_version || heads[i].parts > 1
         };
         const enum shoal_err planned = make_plan(w, group, &list[i], now_ns, &plans[len], why);
         TRY(group->request->skip_errors && is_refusal(planned) ? skip(w, planned, outcome, why)
@@ -299,7 +308,7 @@ static enum shoal_err change_group(struct documents_writer *w, void *arg, struct
             p->outcome->change = DOCUMENT_REPLACED;
             p->outcome->version = group->tried[p->head - heads] = p->version;
         }
-        TRY(write_plans(w, plans + at, alike, group->heads_differ, why));
+        TRY(write_plans(w, plans + at, alike, w->is_upgraded, why));
         for (const struct change_plan *p = plans + at; p < plans + at + alike; p++) {
             group->is_done[p->head - heads] = true;
         }
@@ -334,7 +343,7 @@ enum shoal_err documents_change(struct gateway *g, struct strict_request r,
     }
     TRY_ALLOC(out->list = arena_array(r.ctx->arena, out->len, sizeof(*out->list)));
     TRY(strict_hold_updates(r, &cost, 1));
-    __attribute__((cleanup(documents_writer_release))) struct documents_writer w;
+    SCOPED(documents_writer_release) struct documents_writer w;
     documents_writer_init(&w, &b, r.collection, op_id);
     for (size_t first = 0; first < request->len;) {
         struct change_group group = {
@@ -342,7 +351,6 @@ enum shoal_err documents_change(struct gateway *g, struct strict_request r,
             .first = first,
             .len = count_group(request->list + first, request->len - first),
             .outcomes = out->list + first,
-            .heads_differ = directory_version(gateway_parts(g)->directory) >= CLUSTER_0_7,
         };
         TRY(documents_retry(&w, change_group, &group, r.why));
         for (size_t i = 0; i < group.len; i++) {

@@ -1,6 +1,7 @@
 #include "rag/ingest/documents_facts.h"
 
 #include "base/hash.h"
+#include "query/readers.h"
 #include "rag/ingest/documents_scan.h"
 
 /* --- the next facts --------------------------------------------------------------------------- */
@@ -17,7 +18,9 @@ struct document_facts documents_facts_of(const struct documents_head *head)
 void documents_facts_take(const struct document_in *d, struct document_facts *f)
 {
     if (d->readers.len > 0) {
-        f->readers = slice_is(d->readers, DOCUMENT_EVERYBODY) ? SLICE_LIT("") : d->readers;
+        f->readers = slice_is(d->readers, DOCUMENT_EVERYBODY) ? SLICE_LIT("")
+                     : slice_is(d->readers, "[]")             ? SLICE_LIT(READERS_NOBODY)
+                                                              : d->readers;
     }
     if (d->expires_at != 0) {
         f->expires_at = d->expires_at == DOCUMENT_NEVER ? 0 : d->expires_at;
