@@ -10,6 +10,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#define GIVEN_TITLE_MAX 4096 /* bytes; each chunk stores and embeds it */
 #define HASH_LEN 16
 
 /* --- one document ----------------------------------------------------------------------------- */
@@ -19,6 +20,10 @@ enum shoal_err document_check_lengths(const struct document_in *d, struct errbuf
     const enum shoal_err rc = SHOAL_EVALIDATION;
     if (d->id.len < 1 || d->id.len > DOCUMENT_ID_MAX) {
         return err_at(why, err_set(why, rc, "must have 1 to %d bytes", DOCUMENT_ID_MAX), "id");
+    }
+    if (d->title.len > GIVEN_TITLE_MAX) {
+        return err_at(why, err_set(why, rc, "must have at most %d bytes", GIVEN_TITLE_MAX),
+                      "title");
     }
     if (d->source.len > DOCUMENT_SOURCE_MAX) {
         return err_at(why, err_set(why, rc, "must have at most %d bytes", DOCUMENT_SOURCE_MAX),
