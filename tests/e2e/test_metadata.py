@@ -146,6 +146,7 @@ def test_metadata_change_without_embedding(rig: Rig) -> None:
     docs.set_metadata("2.md", metadata={"a": "x" * 600_000})
     with pytest.raises(rig.package.InvalidRequest, match="would have over"):
         docs.set_metadata("2.md", metadata={"b": "x" * 600_000})
+    assert docs.set_metadata("2.md", metadata={"a": None}) == 1
     docs.add("A text is replaced whole.", ids=["3.md"])
     docs.add(b"So are bytes.", ids=["4.md"])
     assert metadata_of(docs)["3.md"] == metadata_of(docs)["4.md"] == {}

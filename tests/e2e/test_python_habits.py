@@ -3,7 +3,6 @@
 import dataclasses
 import json
 import pickle
-import warnings
 
 import pyarrow
 import pytest
@@ -71,21 +70,19 @@ def test_a_short_filter_names_the_payload_of_points(shoal, db):  # noqa: F811
     assert points.count() == 0
 
 
-@pytest.mark.parametrize("method", ["search", "ask", "count"])
-def test_a_key_without_metadata_gets_a_warning(db, method):
+@pytest.mark.parametrize("method", ["search", "ask", "documents"])
+def test_a_key_without_metadata_is_refused(shoal, db, method):  # noqa: F811
     notes = db[f"missed-{method}"]
     notes.add(FACT, metadatas=[{"user": "ada", "title": "Tools"}])
 
-    def warned(key):
+    def filter_by(key):
         filter = {"must": [{"key": key, "match": {"value": "nobody"}}]}
-        with warnings.catch_warnings(record=True) as caught:
-            warnings.simplefilter("always")
-            getattr(notes, method)(*[QUESTION][:method != "count"], filter=filter)
-        return [str(warning.message) for warning in caught]
+        getattr(notes, method)(*[QUESTION][:method != "documents"], filter=filter)
 
-    assert warned("metadata.user") == warned("document") == warned("colour") == []
-    [warning] = warned("user")
-    assert "metadata.user" in warning
+    for key in "metadata.user", "document", "colour":
+        filter_by(key)
+    with pytest.raises(shoal.InvalidRequest, match=r"did you mean `metadata\.user`"):
+        filter_by("user")
 
 
 def test_a_frame_loses_no_column_to_the_payload(db):
