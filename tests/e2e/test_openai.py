@@ -161,7 +161,7 @@ def test_a_chat_is_answered_from_documents_by_the_name_of_their_collection(clien
 
 def test_chunks_and_citations_fit_their_schemas(server, harbour):
     chat = next(o for o in server.ok("GET", "/v1/operations")["operations"] if o["name"] == "chat")
-    asked = {"model": harbour, "mirostat": 1, "stream_options": {"include_usage": True},
+    asked = {"model": harbour, "min_p": 0.1, "stream_options": {"include_usage": True},
              "messages": [{"role": "user", "content": "When does the harbour open?"}]}
     for stream in (False, True):
         reply = server.ok("POST", "/v1/chat/completions", {**asked, "stream": stream}, timeout=60)
