@@ -8,6 +8,7 @@
 #include "rag/ingest/documents_embed.h"
 #include "rag/ingest/documents_head.h"
 #include "rag/ingest/documents_look.h"
+#include "rag/ingest/documents_order.h"
 #include "rag/ingest/documents_original.h"
 #include "rag/ingest/documents_payload.h"
 #include "rag/ingest/documents_reuse.h"
@@ -237,6 +238,10 @@ enum shoal_err documents_create(struct gateway *g, struct slice name,
     const enum shoal_err added = word_index_add(g, name, ctx, &trouble);
     if (added != SHOAL_OK) { /* the first question adds them */
         log_info("no word index", LOG_ERR(added, &trouble));
+    }
+    const enum shoal_err timed = documents_index_times(g, name, false, ctx, &trouble);
+    if (timed != SHOAL_OK) { /* the first long list adds them */
+        log_info("no index of times", LOG_ERR(timed, &trouble));
     }
     return SHOAL_OK;
 }

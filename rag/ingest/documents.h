@@ -99,6 +99,11 @@ struct document_info {
     struct slice tenant;   /* that has stored it; set only for a caller who sees all points */
     bool is_whole;         /* All its parts have come. */
     struct slice original; /* only documents_show() sets it */
+    struct slice set;
+    struct slice text; /* the text itself (documents_text.h); data NULL: it was not asked for */
+    uint64_t version;
+    int64_t created_us, updated_us; /* since 1970; 0: not known */
+    uint64_t expires_at;            /* seconds since 1970; 0: never */
 };
 
 struct document_chunk {
@@ -106,24 +111,36 @@ struct document_chunk {
 };
 
 #define DOCUMENTS_LIST_DEFAULT 100
+/* A page ends early once its texts have so many bytes. */
+#define DOCUMENTS_PAGE_TEXT_MAX (8u << 20)
+
 struct documents_query {
     uint32_t limit; /* 1..DOCUMENTS_MAX */
     bool has_offset;
     struct point_id offset;      /* `next` of the page before */
     const struct filter *filter; /* over the payloads of first chunks; NULL: none */
-    struct document_ids ids;     /* only these, all on one page; `list` NULL: any */
+    struct document_ids ids;     /* only these, in their order; `list` NULL: any */
+    struct slice order_by;       /* see documents_order.h; empty: by the ids of the heads */
+    struct slice cursor;         /* With an order, this stands for the offset. */
+    bool descends;
+    bool with_text;
 };
 
 struct documents_page {
-    struct document_info *list; /* in the order of their heads' ids */
+    struct document_info *list;
     size_t len;
     bool has_next;
     struct point_id next;
+    struct slice cursor; /* With an order, this stands for `next`. */
+    bool wants_index;    /* as in struct ordered_heads */
 };
 
 SHOAL_MUST_CHECK enum shoal_err documents_list(struct strict_request r,
                                                const struct documents_query *query,
                                                struct documents_page *out);
+/* Counts the documents whose heads match. `filter` may be NULL. */
+SHOAL_MUST_CHECK enum shoal_err documents_count(struct strict_request r,
+                                                const struct filter *filter, uint64_t *out);
 
 struct document_view {
     const struct document_info *info; /* NULL: the head names no document */

@@ -1,6 +1,7 @@
 #include "rag/ingest/documents_head.h"
 
 #include "base/hash_map.h"
+#include "base/json/json_literal.h"
 #include "base/point/hidden_members.h"
 #include "query/own.h"
 #include "query/own_id.h"
@@ -199,7 +200,7 @@ void documents_put_time(struct json_writer *w, const char *key, uint64_t us)
     json_print_time(us / US_PER_S, seconds);
     (void)snprintf(text, sizeof(text), "%.*s.%06uZ", (int)strlen(seconds) - 1, seconds,
                    (unsigned)(us % US_PER_S));
-    json_member_str(w, key, text);
+    JSON_ADD(w, KV(key, text));
 }
 
 void documents_put_version(struct json_writer *w, uint64_t version)

@@ -130,7 +130,7 @@ SHOAL_MUST_CHECK enum shoal_err documents_head_read(struct slice payload, struct
                                                     struct documents_head *out);
 /* Returns the version that follows the head's, at this time since 1970. */
 uint64_t documents_next_version(const struct documents_head *head, uint64_t now_ns);
-/* Writes a member with a time in microseconds since 1970. */
+/* Writes a member with a time in microseconds since 1970, or without a key only that time. */
 void documents_put_time(struct json_writer *w, const char *key, uint64_t us);
 /* Writes the members "version" and "updated". */
 void documents_put_version(struct json_writer *w, uint64_t version);

@@ -5,6 +5,8 @@
 #include "rag/ingest/documents.h"
 #include "rag/ingest/documents_head.h"
 #include "rag/ingest/documents_named.h"
+#include "rag/ingest/documents_order.h"
+#include "rag/ingest/documents_text.h"
 #include "rag/migrate/former_chunks.h"
 #include "server/auth/caller.h"
 #include "server/documents/payload.h"
@@ -27,6 +29,7 @@ static const struct json_key info_keys[] = {
     { INFO("reader", reader) },
     { INFO("warnings", warnings) },
     { INFO("file", file) },
+    { INFO(DOCUMENT_SET_MEMBER, set) },
     { INFO(TENANT_MEMBER, tenant) },
     { INFO(READERS_MEMBER, readers) },
 };
@@ -52,6 +55,19 @@ static const struct json_key chunk_keys[] = {
     { CHUNK(boxes) },
 };
 static const struct json_type chunk_type = { JSON_OBJECT_TYPE(struct document_chunk, chunk_keys) };
+
+/* The head's reader knows what stands for a member that is missing. */
+static enum shoal_err read_times(struct slice payload, size_t bytes_max, struct document_info *out)
+{
+    SCOPED(arena_release) struct arena scratch = arena_make(bytes_max);
+    struct documents_head head = { .parts = 1 };
+    TRY(documents_head_read(payload, &scratch, &head));
+    out->version = head.record_version;
+    out->created_us = head.created_us;
+    out->updated_us = head.updated_us;
+    out->expires_at = head.expires_at;
+    return SHOAL_OK;
+}
 
 /* out->id.data stays NULL if the point is no chunk of a document. */
 static enum shoal_err read_info(const struct collection *c, const struct shard_record *head,
@@ -86,7 +102,7 @@ static enum shoal_err read_info(const struct collection *c, const struct shard_r
     if (slice_is(out->warnings, "[]")) {
         out->warnings = slice_make(NULL, 0);
     }
-    return SHOAL_OK;
+    return read_times(head->payload, arena->max, out);
 }
 
 static enum shoal_err read_chunks(const struct query_records *found, struct arena *arena,
@@ -106,42 +122,106 @@ static enum shoal_err read_chunks(const struct query_records *found, struct aren
 
 /* --- the list --------------------------------------------------------------------------------- */
 
-static enum shoal_err list_by_ids(struct strict_request r, const struct documents_query *query,
-                                  struct documents_page *out)
+struct page_filling {
+    struct strict_request r;
+    const struct documents_query *query;
+    struct documents_page *page;
+    size_t text_bytes;
+};
+
+static bool has_room(const struct page_filling *f)
 {
-    const size_t len = query->ids.len;
-    if (query->filter != NULL || query->has_offset || len > query->limit) {
-        return err_set(r.why, SHOAL_EINVAL,
-                       "documents: give at most `limit`, and no filter or offset");
+    return f->text_bytes < DOCUMENTS_PAGE_TEXT_MAX;
+}
+
+static enum shoal_err add_document(struct page_filling *f, struct shard_record head)
+{
+    struct document_info info = { 0 };
+    TRY(read_info(f->r.collection, &head, false, f->r.ctx->arena, &info));
+    if (info.id.data != NULL) {
+        TRY(f->query->with_text ? documents_text(f->r, &head, &info.text) : SHOAL_OK);
+        f->text_bytes += info.text.len;
+        f->page->list[f->page->len++] = info;
     }
-    struct documents_head *heads = arena_array(r.ctx->arena, len, sizeof(*heads));
-    *out = (struct documents_page){ .list = arena_array(r.ctx->arena, len, sizeof(*out->list)) };
-    if (heads == NULL || out->list == NULL) {
-        return SHOAL_ENOMEM;
+    return SHOAL_OK;
+}
+
+/* An offset is a position among the ids. */
+static enum shoal_err list_by_ids(struct page_filling *f)
+{
+    const struct documents_query *q = f->query;
+    const size_t first = q->has_offset ? q->offset.value.num : 0;
+    if (q->filter != NULL || q->order_by.len > 0 || q->ids.len > q->limit ||
+        (q->has_offset && (q->offset.kind != POINT_ID_NUM || first >= q->ids.len))) {
+        return err_set(f->r.why, SHOAL_EINVAL,
+                       "documents: give at most `limit`, and no filter or order; an offset must be "
+                       "the \"next_offset\" of these");
     }
-    enum shoal_err rc = documents_head_fetch(r.collection, r.ctx, query->ids.list, len, heads,
-                                             r.why);
-    for (size_t i = 0; i < len && rc == SHOAL_OK; i++) {
-        if (heads[i].is_there) {
-            const struct shard_record head = { .id = heads[i].id, .payload = heads[i].payload };
-            rc = read_info(r.collection, &head, false, r.ctx->arena, &out->list[out->len]);
-            out->len += out->list[out->len].id.data != NULL;
+    const size_t len = q->ids.len - first;
+    struct documents_head *heads = arena_array(f->r.ctx->arena, len, sizeof(*heads));
+    TRY_ALLOC(heads);
+    TRY(documents_head_fetch(f->r.collection, f->r.ctx, q->ids.list + first, len, heads, f->r.why));
+    size_t i = 0;
+    for (; i < len && has_room(f); i++) {
+        const struct shard_record head = { .id = heads[i].id,
+                                           .version = heads[i].version,
+                                           .payload = heads[i].payload };
+        TRY(heads[i].is_there ? add_document(f, head) : SHOAL_OK);
+    }
+    f->page->has_next = i < len;
+    f->page->next = point_id_num(first + i);
+    return SHOAL_OK;
+}
+
+static enum shoal_err list_in_order(struct page_filling *f)
+{
+    const struct shard_fetch what = { .with_payload = true };
+    struct ordered_heads order;
+    struct query_records found;
+    TRY(documents_order(f->r, f->query, &order));
+    const size_t len = order.len < f->query->limit ? order.len : f->query->limit;
+    TRY(query_fetch(f->r.collection, f->r.ctx, order.ids, len, &what, &found, f->r.why));
+    size_t i = 0;
+    for (size_t k = 0; i < len && has_room(f); i++) {
+        if (k < found.len && point_id_compare(&found.records[k].id, &order.ids[i]) == 0) {
+            TRY(add_document(f, found.records[k++]));
         }
     }
-    return rc;
+    f->page->has_next = i < order.len;
+    f->page->cursor = f->page->has_next ? order.cursors[i] : SLICE_LIT("");
+    f->page->wants_index = order.wants_index;
+    return SHOAL_OK;
+}
+
+static enum shoal_err list_by_heads(struct page_filling *f)
+{
+    struct query_records found;
+    struct shard_scroll q = { .offset = f->query->has_offset ? &f->query->offset : NULL,
+                              .limit = f->query->limit,
+                              .what = { .with_payload = true } };
+    TRY(documents_beginnings(f->query->filter, f->r.ctx->arena, &q.filter));
+    TRY(query_scroll(f->r.collection, f->r.ctx, &q, &found, f->r.why));
+    size_t i = 0;
+    for (; i < found.len && has_room(f); i++) {
+        TRY(add_document(f, found.records[i]));
+    }
+    f->page->has_next = i < found.len || found.has_next;
+    f->page->next = i < found.len ? found.records[i].id : found.next;
+    return SHOAL_OK;
 }
 
 enum shoal_err documents_list(struct strict_request r, const struct documents_query *query,
                               struct documents_page *out)
 {
-    struct query_records found;
-    struct shard_scroll q = { .offset = query->has_offset ? &query->offset : NULL,
-                              .limit = query->limit,
-                              .what = { .with_payload = true } };
+    struct page_filling f = { .r = r, .query = query, .page = out };
     if (query->limit < 1 || query->limit > DOCUMENTS_MAX) {
         return err_set(r.why, SHOAL_EVALIDATION,
                        "limit: value %" PRIu32 " invalid, must be from 1 to %d", query->limit,
                        DOCUMENTS_MAX);
+    }
+    if (query->order_by.len == 0 && (query->cursor.len > 0 || query->descends)) {
+        return err_set(r.why, SHOAL_EINVAL, "order_by: missing, but %s needs it",
+                       query->descends ? "`descending`" : "this offset");
     }
     /* The filter is free, since it is applied only to heads, which have an index. */
     const struct strict_read read = { .limit = query->limit,
@@ -150,18 +230,19 @@ enum shoal_err documents_list(struct strict_request r, const struct documents_qu
                                       .filter = query->filter,
                                       .cost = 1 };
     TRY(strict_hold_read(r, &read));
-    if (query->ids.list != NULL) {
-        return list_by_ids(r, query, out);
-    }
-    TRY(documents_beginnings(query->filter, r.ctx->arena, &q.filter));
-    TRY(query_scroll(r.collection, r.ctx, &q, &found, r.why));
-    *out = (struct documents_page){ .has_next = found.has_next, .next = found.next };
-    TRY_ALLOC(out->list = arena_array(r.ctx->arena, found.len, sizeof(*out->list)));
-    for (size_t i = 0; i < found.len; i++) {
-        TRY(read_info(r.collection, &found.records[i], false, r.ctx->arena, &out->list[out->len]));
-        out->len += out->list[out->len].id.data != NULL;
-    }
-    return SHOAL_OK;
+    *out = (struct documents_page){ .len = 0 };
+    TRY_ALLOC(out->list = arena_array(r.ctx->arena, query->limit, sizeof(*out->list)));
+    return query->ids.list != NULL   ? list_by_ids(&f)
+           : query->order_by.len > 0 ? list_in_order(&f)
+                                     : list_by_heads(&f);
+}
+
+enum shoal_err documents_count(struct strict_request r, const struct filter *filter, uint64_t *out)
+{
+    const struct strict_read read = { .is_filter_free = true, .filter = filter, .cost = 1 };
+    TRY(strict_hold_read(r, &read));
+    TRY(documents_beginnings(filter, r.ctx->arena, &filter));
+    return query_count(r.collection, r.ctx, filter, out, r.why);
 }
 
 /* --- one document --------------------------------------------------------------------------- */

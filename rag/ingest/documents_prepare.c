@@ -5,6 +5,7 @@
 #include "query/own.h"
 #include "rag/ingest/documents_cut.h"
 #include "rag/ingest/documents_head.h"
+#include "rag/ingest/documents_text.h"
 #include "shard/state/op.h"
 
 #include <inttypes.h>
@@ -133,6 +134,7 @@ static enum shoal_err cut_next(const struct documents_cutter *cutter, struct has
         return err_set(why, SHOAL_EINVAL, "has the id of documents[%zu]", twin->place);
     }
     TRY(documents_cut(cutter, d, why));
+    TRY(documents_keep_text(d, cutter->ctx->arena));
     if (out->chunks_len + d->chunks_len > OP_POINTS_MAX) {
         return err_set(why, SHOAL_ETOOBIG, "over %d chunks in one request", OP_POINTS_MAX);
     }

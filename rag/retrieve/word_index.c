@@ -102,18 +102,26 @@ static enum shoal_err add_index(struct gateway *g, const struct collection *c,
     return query_write(c, ctx, &op, SHARD_DURABLE, &written, why);
 }
 
-enum shoal_err word_index_add(struct gateway *g, struct slice collection,
-                              const struct query_context *ctx, struct errbuf *why)
+enum shoal_err word_index_add_others(struct gateway *g, struct slice collection,
+                                     const struct slice *fields, size_t len, const char *definition,
+                                     const struct query_context *ctx, struct errbuf *why)
 {
     SCOPED(collection_unref) struct collection *c = NULL;
     struct query_info info;
     TRY(gateway_collection(g, collection, &c, why));
     TRY(query_info(c, ctx, &info, why));
-    for (size_t i = 0; i < WORD_INDEX_FIELDS; i++) {
-        const struct slice present = definition_of(&info, word_index_fields[i]);
+    for (size_t i = 0; i < len; i++) {
+        const struct slice present = definition_of(&info, fields[i]);
         if (present.len == 0 || slice_is(present, WORD_INDEX_EARLIER_DEFINITION)) {
-            TRY(add_index(g, c, ctx, word_index_fields[i], WORD_INDEX_DEFINITION, why));
+            TRY(add_index(g, c, ctx, fields[i], definition, why));
         }
     }
     return SHOAL_OK;
+}
+
+enum shoal_err word_index_add(struct gateway *g, struct slice collection,
+                              const struct query_context *ctx, struct errbuf *why)
+{
+    return word_index_add_others(g, collection, word_index_fields, WORD_INDEX_FIELDS,
+                                 WORD_INDEX_DEFINITION, ctx, why);
 }

@@ -39,5 +39,11 @@ bool word_index_is_due(struct gateway *g, const struct collection *c);
  * collection have no more indexes; errors as query_write's. */
 SHOAL_MUST_CHECK enum shoal_err word_index_add(struct gateway *g, struct slice collection,
                                                const struct query_context *ctx, struct errbuf *why);
+/* Does the same for other fields. Those without an index get one of this definition. */
+SHOAL_MUST_CHECK enum shoal_err word_index_add_others(struct gateway *g, struct slice collection,
+                                                      const struct slice *fields, size_t len,
+                                                      const char *definition,
+                                                      const struct query_context *ctx,
+                                                      struct errbuf *why);
 
 #endif

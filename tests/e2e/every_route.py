@@ -343,6 +343,9 @@ MODEL_REQUESTS = {
     "POST /v1/collections/{c}/documents/metadata": (
         "/v1/collections/docs/documents/metadata",
         {"documents": ["b"], "metadata": {"n": 1, "m": None}, "replace": False}),
+    "POST /v1/collections/{c}/documents/update": (
+        "/v1/collections/docs/documents/update",
+        {"documents": [{"id": "b", "metadata": {"n": 2}, "expires_at": "never"}]}),
     "POST /v1/collections/{c}/documents/delete": ("/v1/collections/docs/documents/delete",
                                                   {"documents": ["a", "c"]}),
     "POST /v1/collections/{c}/documents/erase": ("/v1/collections/docs/documents/erase",

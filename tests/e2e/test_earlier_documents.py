@@ -41,6 +41,17 @@ def check_documents(server, collection, notes):
     assert "560" in total["answer"]
     check_lines_and_stems(server, collection)
     check_reading(server, path)
+    check_order(server, path)
+
+
+def check_order(server, path):
+    """These heads have no times but "stored"."""
+    stored = server.ok("GET", f"{path}/documents")["documents"]
+    for time in "created", "updated":
+        asked = {"order_by": time, "with_text": True}
+        listed = server.ok("POST", f"{path}/documents/list", asked)["documents"]
+        assert [d[time][:19] for d in listed] == sorted(d["stored"][:19] for d in stored)
+        assert all(d["text"] and d["version"] for d in listed)
 
 
 def check_reading(server, path):

@@ -136,6 +136,8 @@ def document_requests(draw, names, question):
         ("POST", f"{DOCS}/tables", {}), ("POST", f"{DOCS}/browse", {"order": "name"}),
         ("POST", f"{DOCS}/sql", {"query": "SELECT count(*), sum(amount) FROM sales"}),
         ("POST", f"{DOCS}/documents/list", {"limit": draw.randint(1, 5)}),
+        ("POST", f"{DOCS}/documents/list", {"limit": 2, "order_by": "updated", "with_text": True}),
+        ("POST", f"{DOCS}/documents/count", {}),
         ("POST", f"{DOCS}/documents/check", {"documents": [{"id": n, "hash": "h"} for n in names]}),
         *(("GET", path, None) for path in (f"{DOCS}/documents", f"{DOCS}/backlog", f"{DOCS}/sync",
                                            "/collections/docs")),

@@ -79,10 +79,19 @@ static bool changes_something(const struct operation *r)
         "/v1/limits/settle",
         "/.well-known/",
     };
-    static const char *const v1[] = {
-        "/context", "/search", "/grep", "/outline",         "/read",           "/tables",
-        "/browse",  "/sql",    "/ask",  "/documents/check", "/documents/list", "/documents/show"
-    };
+    static const char *const v1[] = { "/context",
+                                      "/search",
+                                      "/grep",
+                                      "/outline",
+                                      "/read",
+                                      "/tables",
+                                      "/browse",
+                                      "/sql",
+                                      "/ask",
+                                      "/documents/check",
+                                      "/documents/list",
+                                      "/documents/show",
+                                      "/documents/count" };
     if (strcmp(r->method, "POST") != 0) {
         return strcmp(r->method, "GET") != 0;
     }

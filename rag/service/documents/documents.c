@@ -1,13 +1,17 @@
-/* The operations that store, list, show, check and delete documents. An id may have slashes: they
- * are escaped in a path, and stand as they are in a body. */
+/* The operations that store, update, list, count, show, check and delete documents. An id may have
+ * slashes: they are escaped in a path, and stand as they are in a body. */
 #include "rag/service/documents/documents.h"
 
+#include "base/log.h"
 #include "base/scope.h"
 #include "query/own.h"
 #include "rag/background/source_marks.h"
 #include "rag/backlog.h"
 #include "rag/ingest/documents_change.h"
+#include "rag/ingest/documents_order.h"
+#include "rag/ingest/documents_text.h"
 #include "rag/parts.h"
+#include "rag/retrieve/word_index.h"
 #include "rag/service/documents/known_fields.h"
 #include "rag/service/documents/plain_id.h"
 #include "rag/service/service_store.h"
@@ -70,6 +74,21 @@ static enum shoal_err find_others(struct call *call, struct documents_request *r
     return SHOAL_OK;
 }
 
+/* A collection that was made for vectors gets the word index with its first documents. Clients
+ * tell by it that there may be some. */
+static void index_words(struct call *call)
+{
+    struct errbuf trouble = { 0 };
+    if (slice_from_str(call->part->embedder).len == 0 &&
+        word_index_is_due(call->gateway, call->part)) {
+        const enum shoal_err rc = word_index_add(call->gateway, slice_from_str(call->part->name),
+                                                 &call->ctx, &trouble);
+        if (rc != SHOAL_OK) {
+            log_info("no word index", LOG_ERR(rc, &trouble));
+        }
+    }
+}
+
 /* All runs of a call have one id, so a document that one has written is not written again. */
 static enum shoal_err put(struct call *call, const void *request, void *reply)
 {
@@ -82,8 +101,10 @@ static enum shoal_err put(struct call *call, const void *request, void *reply)
             ? source_marks_apply(call, &r)
             : plain_id_check_all(call_strict(call).collection, &r, call->arena));
     call_write_id(call, op_id);
-    return documents_put(call->gateway, rag_parts(call->gateway)->ingests, call_strict(call), &r,
-                         op_id, reply);
+    TRY(documents_put(call->gateway, rag_parts(call->gateway)->ingests, call_strict(call), &r,
+                      op_id, reply));
+    index_words(call);
+    return SHOAL_OK;
 }
 
 const struct handler put_documents_handler = {
@@ -116,7 +137,7 @@ static enum shoal_err delete_matching(struct call *call, struct documents_reques
     strict.ctx = &ctx;
     for (bool has_next = true; has_next; arena_reset(&scratch)) {
         struct documents_page page;
-        uint64_t count = 0;
+        uint64_t gone = 0;
         TRY(documents_list(strict, &q, &page));
         struct document_in *list = arena_array(&scratch, q.limit, sizeof(*list));
         TRY_ALLOC(r->list = list);
@@ -125,8 +146,8 @@ static enum shoal_err delete_matching(struct call *call, struct documents_reques
             list[r->len].id = page.list[i].id;
             r->len += page.list[i].tenant.len == 0;
         }
-        TRY(documents_delete(call->gateway, strict, r, op_id, &count));
-        *deleted += count;
+        TRY(documents_delete(call->gateway, strict, r, op_id, &gone));
+        *deleted += gone;
         foreign += page.len - r->len;
         has_next = q.has_offset = page.has_next;
         q.offset = page.next;
@@ -177,12 +198,79 @@ static enum shoal_err delete_documents(struct call *call, const void *request, v
 }
 
 const struct handler delete_documents_handler = {
-    .summary = "Deletes documents with all their chunks, by their ids or by a filter.",
+    .summary = "Deletes documents with all their chunks, by their ids, by a filter, or all.",
     .request = &documents_delete_type,
     .reply = &documents_deleted_type,
     .in_collection = true,
     .run = delete_documents,
     .example = "{\"documents\": [\"old.md\"]}",
+};
+
+/* The documents of an update that have a text, or those that have none. */
+struct update_half {
+    struct documents_request request;
+    struct document_in *list;
+    struct documents_stored stored;
+};
+
+static enum shoal_err split_update(struct call *call, const struct documents_request *r,
+                                   struct update_half halves[2], bool *has_text)
+{
+    struct strict_request strict = call_strict(call);
+    struct query_context ctx = call->ctx;
+    struct documents_in distinct;
+    ctx.latest = true;
+    strict.ctx = &ctx;
+    TRY(documents_prepare_delete(r, call->arena, &distinct));
+    if (distinct.len < r->len) {
+        return err_refuse(&call->why, "documents: an id is there twice");
+    }
+    for (size_t k = 0; k < 2; k++) {
+        halves[k] = (struct update_half){ .request.defers = r->defers };
+        halves[k].list = arena_array(call->arena, r->len, sizeof(*r->list));
+        TRY_ALLOC(halves[k].request.list = halves[k].list);
+    }
+    for (size_t i = 0; i < r->len; i++) {
+        struct document_in d = r->list[i];
+        TRY(documents_text_continue(strict, &d));
+        has_text[i] = d.text.data != NULL;
+        halves[has_text[i]].list[halves[has_text[i]].request.len++] = d;
+    }
+    return SHOAL_OK;
+}
+
+static enum shoal_err update(struct call *call, const void *request, void *reply)
+{
+    const struct documents_request *r = request;
+    struct documents_stored *out = reply;
+    struct update_half halves[2];
+    bool has_text[DOCUMENTS_MAX];
+    TRY(split_update(call, r, halves, has_text));
+    if (halves[1].request.len > 0) {
+        TRY(put(call, &halves[1].request, &halves[1].stored));
+    }
+    if (halves[0].request.len > 0) {
+        TRY(documents_change(call->gateway, call_strict(call), &halves[0].request, call->drawn_id,
+                             &halves[0].stored));
+    }
+    *out = halves[1].stored;
+    TRY_ALLOC(out->list = arena_array(call->arena, r->len, sizeof(*out->list)));
+    for (out->len = 0; out->len < r->len; out->len++) {
+        const struct document_in *d = &r->list[out->len];
+        const struct documents_request one = { .list = d, .len = 1, .readers = d->readers };
+        out->list[out->len] = *halves[has_text[out->len]].stored.list++;
+        TRY(d->readers.len > 0 ? source_marks_hide(call, &one) : SHOAL_OK);
+    }
+    return SHOAL_OK;
+}
+
+const struct handler update_documents_handler = {
+    .summary = "Changes the texts or fields of stored documents, which keep all else.",
+    .request = &documents_update_type,
+    .reply = &documents_stored_type,
+    .in_collection = true,
+    .run = update,
+    .example = "{\"documents\": [{\"id\": \"harbour.md\", \"metadata\": {\"year\": 2020}}]}",
 };
 
 static enum shoal_err set_readers(struct call *call, const void *request, void *reply)
@@ -250,16 +338,42 @@ const struct handler check_documents_handler = {
 static enum shoal_err list(struct call *call, const void *request, void *reply)
 {
     TRY(known_fields_check(call, ((const struct documents_query *)request)->filter));
-    return documents_list(call_strict(call), request, reply);
+    struct documents_page *page = reply;
+    struct errbuf trouble = { 0 };
+    TRY(documents_list(call_strict(call), request, page));
+    if (page->wants_index) { /* A failure only makes later lists slow. */
+        const enum shoal_err rc = documents_index_times(
+            call->gateway, slice_from_str(call->part->name), true, &call->ctx, &trouble);
+        if (rc != SHOAL_OK) {
+            log_info("no index of times", LOG_ERR(rc, &trouble));
+        }
+    }
+    return SHOAL_OK;
 }
 
 const struct handler list_documents_handler = {
-    .summary = "Lists a page of the documents that match a filter.",
+    .summary = "Gets documents by their ids, or lists a page of those that match, in an order.",
     .request = &documents_query_type,
     .reply = &documents_page_type,
     .in_collection = true,
     .run = list,
     .example = "{\"limit\": 10}",
+};
+
+static enum shoal_err count(struct call *call, const void *request, void *reply)
+{
+    const struct filter *filter = ((const struct documents_query *)request)->filter;
+    TRY(known_fields_check(call, filter));
+    return documents_count(call_strict(call), filter, reply);
+}
+
+const struct handler count_documents_handler = {
+    .summary = "Counts the documents that match a filter.",
+    .request = &documents_count_type,
+    .reply = &documents_counted_type,
+    .in_collection = true,
+    .run = count,
+    .example = "{}",
 };
 
 static enum shoal_err refuse_offset(struct call *call)

@@ -16,12 +16,13 @@ struct show_request {
 
 /* Each of these reads a struct documents_request. */
 extern const struct json_type documents_put_type, documents_check_type, documents_delete_type,
-    documents_readers_type, documents_metadata_type;
-extern const struct json_type documents_query_type, show_request_type;
+    documents_readers_type, documents_metadata_type, documents_update_type;
+extern const struct json_type documents_query_type, documents_count_type, show_request_type;
 
 extern const struct json_type documents_stored_type, document_outcome_type,
     documents_unchanged_type;
-extern const struct json_type documents_deleted_type, documents_changed_type; /* a uint64_t */
+extern const struct json_type documents_deleted_type, documents_changed_type,
+    documents_counted_type; /* a uint64_t */
 extern const struct json_type documents_page_type, document_view_type;
 
 #endif

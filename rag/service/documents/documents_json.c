@@ -3,10 +3,13 @@
 #include "base/scope.h"
 #include "extract/extract.h"
 #include "query/readers.h"
+#include "rag/ingest/documents_head.h"
 #include "rag/ingest/documents_metadata.h"
+#include "rag/ingest/documents_order.h"
 #include "rag/retrieve/passages.h"
 #include "rag/service/documents/documents.h"
 #include "rag/service/documents/known_fields.h"
+#include "server/gateway/gateway_config.h"
 #include "server/service/reply.h"
 #include "server/service/request.h"
 #include "shard/field/datetime.h"
@@ -171,11 +174,30 @@ static enum shoal_err take_if_version(struct json_reader *r, struct json_value v
     return json_u64(v, &d->if_version) ? SHOAL_OK : json_wrong(r, v, "a version, or 0");
 }
 
+static enum shoal_err check_one_expiry(struct json_reader *r, const uint64_t *expires_at)
+{
+    return *expires_at == 0 ? SHOAL_OK : err_refuse(r->why, "give either `expires_at` or `ttl`");
+}
+
+static enum shoal_err take_ttl(struct json_reader *r, struct json_value v, void *u64_out)
+{
+    const struct call *call = r->context;
+    uint64_t *out = u64_out;
+    uint64_t seconds = 0;
+    TRY(check_one_expiry(r, out));
+    if (call == NULL || !json_u64(v, &seconds) || seconds < 1 || seconds > UINT32_MAX) {
+        return json_wrong(r, v, "a whole number of seconds, from 1 to 4294967295");
+    }
+    *out = (clock_wall_ns(gateway_clock(call->gateway)) + NS_PER_S - 1) / NS_PER_S + seconds;
+    return SHOAL_OK;
+}
+
 static enum shoal_err take_expiry(struct json_reader *r, struct json_value v, void *u64_out)
 {
     uint64_t *out = u64_out;
     struct slice text;
     int64_t us = 0;
+    TRY(check_one_expiry(r, out));
     if (!json_string(v, &text) || (!slice_is(text, "never") && !datetime_parse(text, &us))) {
         return json_wrong(r, v, "a time such as 2030-01-31T12:00:00Z, or `never`");
     }
@@ -184,6 +206,21 @@ static enum shoal_err take_expiry(struct json_reader *r, struct json_value v, vo
                                    : ((uint64_t)us + 999999) / 1000000;
     return SHOAL_OK;
 }
+
+#define IF_VERSION JSON_BY("if_version", take_if_version), .type = &json_u64_type
+#define IF_VERSION_ELSE "Otherwise the error is 409, with the cause `version_mismatch`."
+#define EXPIRES_AT                                                                \
+    JSON_FIELD_AS("expires_at", struct document_in, expires_at, json_slice_type), \
+        .take = take_expiry,                                                      \
+        .description = "A time of RFC 3339, at which the document vanishes; or `never`."
+#define TTL                                            \
+    JSON_FIELD("ttl", struct document_in, expires_at), \
+        .take = take_ttl,                              \
+        .description = "The seconds from now until it vanishes, instead of `expires_at`."
+#define ALLOW_EMPTY                                                                               \
+    JSON_FIELD_OPT("allow_empty", struct document_in, may_be_empty),                              \
+        .description = "With `true`, content without any text is not refused. The document then " \
+                       "has no passages, and keeps its readers."
 
 static const struct json_key document_keys[] = {
     { JSON_FIELD_OPT("id", struct document_in, id),
@@ -210,21 +247,17 @@ static const struct json_key document_keys[] = {
           "Without it, a text with `reader` or `line` keeps the fields that were given before." },
     { READERS_OF(struct document_in),
       .description = READERS_ARE " By default the stored ones stay." },
-    { JSON_BY("if_version", take_if_version), .type = &json_u64_type,
-      .description =
-          "It is stored only if the stored document has this version, or with 0, if "
-          "none is stored. Otherwise the error is 409, with the cause `version_mismatch`." },
-    { JSON_FIELD_AS("expires_at", struct document_in, expires_at, json_slice_type),
-      .take = take_expiry,
-      .description = "A time of RFC 3339, at which the document vanishes; or `never`." },
+    { IF_VERSION, .description = "It is stored only if the stored document has this version, or "
+                                 "with 0, if none is stored. " IF_VERSION_ELSE },
+    { EXPIRES_AT },
+    { TTL },
     { JSON_FIELD_OPT("set", struct document_in, set),
       .description = "The name of the mirrored set that it belongs to." },
-    { JSON_FIELD_OPT("allow_empty", struct document_in, may_be_empty),
-      .description = "With `true`, content without any text is not refused. The document then has "
-                     "no passages, and keeps its readers." },
+    { ALLOW_EMPTY },
     { JSON_FIELD_AS("original", struct document_in, original, kept_object), .take = take_original,
       .description =
-          "An object of up to 6 MiB that is only stored. A document in parts has none." },
+          "An object of up to 6 MiB that is only stored. Lists give its member `text` as the "
+          "document's. A document in parts has none." },
     { JSON_FIELD_OPT("ocr", struct document_in, ocr),
       .description =
           "For `data` and `reuse_ocr`: the languages of scans, `auto` or `off`; by default the "
@@ -302,6 +335,61 @@ static enum shoal_err take_id(struct json_reader *r, struct json_value v, void *
     return json_string(v, &d->id) ? document_check_lengths(d, r->why) : json_wrong(r, v, "an id");
 }
 
+static const struct json_key versioned_keys[] = {
+    { JSON_FIELD("id", struct document_in, id), .required = true,
+      .description = "The document's id." },
+    { IF_VERSION, .description = "It is deleted only if it has this version. " IF_VERSION_ELSE },
+};
+static const struct json_type versioned_type = { JSON_OBJECT_TYPE(struct document_in,
+                                                                  versioned_keys) };
+static const struct json_type deleted_id_type = { .any_of = (const struct json_type *const[]){
+                                                      &json_slice_type, &versioned_type, NULL } };
+
+static enum shoal_err take_versioned_id(struct json_reader *r, struct json_value v, void *out)
+{
+    if (json_kind(v) != JSON_OBJECT) {
+        return take_id(r, v, out);
+    }
+    TRY(JSON_READ_CLOSED(r, v, versioned_keys, out));
+    return document_check_lengths(out, r->why);
+}
+
+static const struct json_key change_keys[] = {
+    { JSON_FIELD("id", struct document_in, id), .required = true,
+      .description = "The id of a stored document. Otherwise the error is 404." },
+    { JSON_FIELD_OPT("text", struct document_in, text), .description = "The new text." },
+    { JSON_FIELD_OPT("type", struct document_in, type),
+      .description = "The type of `text`: `text/plain`, `text/markdown` or `text/html`. By default "
+                     "that of the stored text." },
+    { JSON_FIELD_OPT("title", struct document_in, title),
+      .description =
+          "The new title. It is embedded with each passage, so a file's needs a `text`." },
+    { JSON_FIELD_OPT("source", struct document_in, source), .description = "The new address." },
+    { JSON_FIELD_AS("metadata", struct document_in, metadata, kept_object), .take = take_metadata,
+      .description = "The fields to set. `null` removes one, and the others stay." },
+    { READERS_OF(struct document_in), .description = READERS_ARE },
+    { IF_VERSION, .description = "It is changed only if it has this version. " IF_VERSION_ELSE },
+    { EXPIRES_AT },
+    { TTL },
+    { ALLOW_EMPTY },
+};
+static const struct json_type document_change_type = {
+    .name = "DocumentUpdate", JSON_OBJECT_TYPE(struct document_in, change_keys)
+};
+
+static enum shoal_err take_document_change(struct json_reader *r, struct json_value v, void *out)
+{
+    struct document_in *d = out;
+    TRY(JSON_READ_CLOSED(r, v, change_keys, d));
+    d->is_update = true;
+    const bool drops_title = d->title.data != NULL && d->title.len == 0;
+    if (drops_title || (d->source.data != NULL && d->source.len == 0)) {
+        return err_refuse(r->why, "%s: must not be empty; store the document anew to drop it",
+                          drops_title ? "title" : "source");
+    }
+    return document_check_lengths(d, r->why);
+}
+
 /* --- requests --------------------------------------------------------------------------------- */
 
 static enum shoal_err refuse_body(struct json_reader *r)
@@ -374,6 +462,25 @@ static enum shoal_err take_put(struct json_reader *r, struct json_value body, vo
 const struct json_type documents_put_type = { JSON_OBJECT_TYPE(struct documents_request, put_keys),
                                               .manner = JSON_OF_SETTINGS, .take = take_put };
 
+static const struct json_key update_keys[] = {
+    { DOCUMENTS_OF(document_change_type),
+      .description = "Up to 1,000 documents. Each keeps what it does not name, and changes in one "
+                     "step. After an error some of the others may be changed." },
+    { JSON_FIELD_OPT("defer", struct documents_request, defers),
+      .description = "With `true`, new texts are embedded in the background." },
+    { REQUEST_SHARD_KEY },
+};
+
+static enum shoal_err take_update(struct json_reader *r, struct json_value body, void *out)
+{
+    TRY(JSON_READ_CLOSED(r, body, update_keys, out));
+    return take_list(r, body, take_document_change, out);
+}
+
+const struct json_type documents_update_type = { JSON_OBJECT_TYPE(struct documents_request,
+                                                                  update_keys),
+                                                 .manner = JSON_OF_SETTINGS, .take = take_update };
+
 static bool has_only_documents(struct json_value body)
 {
     struct json_value key;
@@ -393,8 +500,11 @@ const struct json_type documents_check_type = { JSON_OBJECT_TYPE(struct document
                                                 .manner = JSON_OF_SETTINGS, .take = take_check };
 
 static const struct json_key delete_keys[] = {
-    { JSON_BY("documents", json_take_seen), .type = &json_slice_type, .form = JSON_LIST,
-      .description = "The ids of up to 1,000 documents. Either this or `filter` is given." },
+    { JSON_BY("documents", json_take_seen), .type = &deleted_id_type, .form = JSON_LIST,
+      .description = "Up to 1,000 ids, each alone or with a version. Exactly one of this, `filter` "
+                     "and `all` is given." },
+    { JSON_BY("all", json_take_seen), .type = &json_bool_type,
+      .description = "With `true`, deletes all documents." },
     { REQUEST_FILTER("filter", struct documents_request, filter),
       .description = "Deletes all documents whose first chunk matches. It must have a condition." },
     { REQUEST_SHARD_KEY }
@@ -406,13 +516,18 @@ static enum shoal_err take_delete(struct json_reader *r, struct json_value body,
     if (!has_only_documents(body)) {
         return refuse_body(r);
     }
+    if (json_is_true(body, "all")) {
+        return documents_beginnings(NULL, r->arena, &((struct documents_request *)out)->filter);
+    }
     if (!json_get(body, "filter", &filter)) {
-        return take_list(r, body, take_id, out);
+        return take_list(r, body, take_versioned_id, out);
     }
     TRY(JSON_READ_CLOSED(r, body, delete_keys, out));
     struct filter_keys keys = { .known = known_fields_of_documents };
     if (filter_always_holds(((struct documents_request *)out)->filter, &keys)) {
-        return err_refuse(r->why, "filter: must have a condition; this one matches everything");
+        return err_refuse(
+            r->why,
+            "filter: must have a condition; this one matches everything, which takes `all`");
     }
     const struct slice key = keys.unknown; /* Under `must_not` it would match all documents. */
     return key.len == 0 ? SHOAL_OK
@@ -462,9 +577,25 @@ const struct json_type documents_metadata_type = {
     .take = take_metadata_change
 };
 
+static void write_next(struct json_writer *w, const void *page)
+{
+    const struct documents_page *p = page;
+    json_type_write(w, p->cursor.len > 0 ? &json_slice_type : &request_id_type,
+                    p->cursor.len > 0 ? (const void *)&p->cursor : &p->next);
+}
+
+static const struct json_type offset_type = {
+    .schema = "{\"anyOf\":[{" JSON_IS("integer") "},{" JSON_IS("string") "}]}", .write = write_next
+};
+
 static enum shoal_err take_offset(struct json_reader *r, struct json_value v, void *out)
 {
     struct documents_query *q = out;
+    struct slice text;
+    if (json_string(v, &text) && memchr(text.data, DOCUMENTS_CURSOR_MARK, text.len) != NULL) {
+        q->cursor = text;
+        return SHOAL_OK;
+    }
     q->has_offset = true;
     return request_take_id(r, v, &q->offset);
 }
@@ -489,18 +620,34 @@ static enum shoal_err take_query_ids(struct json_reader *r, struct json_value v,
 static const struct json_key query_keys[] = {
     { JSON_FIELD_OPT("limit", struct documents_query, limit), .min = 1, .max = DOCUMENTS_MAX,
       .description = "The page size; 100 by default." },
-    { JSON_BY("offset", take_offset), .type = &request_id_type,
+    { JSON_BY("offset", take_offset), .type = &offset_type,
       .description = "The `next_offset` of the previous page." },
     { REQUEST_FILTER("filter", struct documents_query, filter),
       .description = "Only the documents whose first chunk matches." },
     { JSON_BY("documents", take_query_ids), .type = &json_slice_type, .form = JSON_LIST,
-      .description = "Only the documents with these ids, instead of `filter` and `offset`." },
+      .description = "Only the documents with these ids, instead of `filter` and `order_by`." },
+    { JSON_FIELD_OPT("order_by", struct documents_query, order_by),
+      .description =
+          "`updated`, `created`, `id` or `metadata.NAME`. Documents without a value come "
+          "last. The last two orders read every document that matches." },
+    { JSON_FIELD_OPT("descending", struct documents_query, descends),
+      .description = "With `true`, the newest or highest come first." },
+    { JSON_FIELD_OPT("with_text", struct documents_query, with_text),
+      .description = "With `true`, each has its `text`. A page then ends after 8 MiB of them." },
     { REQUEST_SHARD_KEY },
 };
 const struct json_type documents_query_type = {
     JSON_OBJECT_TYPE(struct documents_query, query_keys),
     .defaults = &(const struct documents_query){ .limit = DOCUMENTS_LIST_DEFAULT },
 };
+
+static const struct json_key count_keys[] = {
+    { REQUEST_FILTER("filter", struct documents_query, filter),
+      .description = "Only the documents whose first chunk matches." },
+    { REQUEST_SHARD_KEY },
+};
+const struct json_type documents_count_type = { JSON_OBJECT_TYPE(struct documents_query,
+                                                                 count_keys) };
 
 static const struct json_key show_keys[] = {
     { JSON_FIELD("document", struct show_request, document), .required = true,
@@ -585,6 +732,26 @@ static const struct json_key changed_keys[] = {
 };
 const struct json_type documents_changed_type = { JSON_OBJECT_TYPE(uint64_t, changed_keys) };
 
+static const struct json_key counted_keys[] = { { JSON_FIELD_BY("count", json_u64_type),
+                                                  .description = "How many documents match." } };
+const struct json_type documents_counted_type = { JSON_OBJECT_TYPE(uint64_t, counted_keys) };
+
+static void write_moment(struct json_writer *w, const void *us)
+{
+    documents_put_time(w, NULL, (uint64_t) * (const int64_t *)us);
+}
+
+static const struct json_type moment_type = {
+    .size = sizeof(int64_t),
+    .schema = "{" JSON_IS("string") ",\"format\":\"date-time\"}",
+    .write = write_moment,
+};
+
+static bool has_text(const void *info)
+{
+    return ((const struct document_info *)info)->text.data != NULL;
+}
+
 #define KEPT(s, member, of) JSON_FIELD_AS(#member, s, member, of), .if_empty = JSON_LEFT_OUT
 
 static const struct json_key info_keys[] = {
@@ -592,6 +759,17 @@ static const struct json_key info_keys[] = {
     { KEPT(struct document_info, tenant, kept_text),
       .description = "The tenant that has stored it, if the caller sees all points." },
     { KEPT(struct document_info, title, kept_text), .description = "Its title." },
+    { JSON_FIELD_OPT("text", struct document_info, text), .is_there = has_text,
+      .description = "With `with_text`: the text that was stored, or the plain text of a file." },
+    { JSON_FIELD("version", struct document_info, version),
+      .description = "Each change gives it a higher one." },
+    { JSON_FIELD_AS("created", struct document_info, created_us, moment_type),
+      .if_empty = JSON_LEFT_OUT, .description = "When it was first stored." },
+    { JSON_FIELD_AS("updated", struct document_info, updated_us, moment_type),
+      .if_empty = JSON_LEFT_OUT, .description = "When anything of it was last changed." },
+    { JSON_FIELD_AS("expires_at", struct document_info, expires_at, json_time_type),
+      .if_empty = JSON_LEFT_OUT, .description = "When it vanishes." },
+    { KEPT(struct document_info, set, kept_text), .description = "The set that it belongs to." },
     { KEPT(struct document_info, pages, kept_number),
       .description = "The number of the file's pages." },
     { KEPT(struct document_info, size, kept_number), .description = "The file's size in bytes." },
@@ -624,8 +802,7 @@ static bool has_next(const void *page)
 static const struct json_key page_keys[] = {
     { JSON_FIELD_LIST("documents", struct documents_page, list, len, info_type),
       .description = "The documents of this page." },
-    { JSON_FIELD_AS("next_offset", struct documents_page, next, request_id_type),
-      .if_empty = JSON_AS_NULL, .is_there = has_next,
+    { JSON_FIELD_BY("next_offset", offset_type), .if_empty = JSON_AS_NULL, .is_there = has_next,
       .description = "The `offset` of the next page; null after the last." },
 };
 const struct json_type documents_page_type = { .name = "DocumentPage",

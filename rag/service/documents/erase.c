@@ -38,6 +38,11 @@ static enum shoal_err erase_documents(struct call *call, const void *request, vo
     if (documents->filter != NULL) {
         return err_refuse(&call->why, "filter: documents are erased by their ids");
     }
+    for (size_t i = 0; i < documents->len; i++) {
+        if (documents->list[i].has_if_version) {
+            return err_refuse(&call->why, "if_version: an erasure takes all versions");
+        }
+    }
     call_write_id(call, op_id);
     TRY(source_marks_erase(call, documents));
     TRY(documents_delete(call->gateway, call_strict(call), documents, op_id, &out->deleted));
