@@ -409,8 +409,19 @@ int shoal_ingest(struct shoal *db, const char *collection, const struct shoal_in
                  bool (*event)(void *arg, const struct shoal_ingest_event *event), void *arg,
                  struct shoal_ingested *out, char *why);
 
-/* It has exactly one of `text`, `bytes`, `path` and `stream`. Only a text may be empty; one that is
- * blank and has no `original` deletes the document. */
+/* What a document has beside its content and labels. Zeros say nothing. */
+struct shoal_fields {
+    const char *title;
+    const char *source;     /* its address, which citations show */
+    const char *expires_at; /* a time of RFC 3339 at which it vanishes, or "never" */
+    uint32_t ttl_s;         /* the seconds until then, in its place */
+    bool allow_empty;       /* Content without text is not refused, and leaves no passages. */
+    /* The version that the stored document must have; 0: none may be stored. Otherwise the call
+     * gives SHOAL_E_INVALID, with the cause "version_mismatch". */
+    const uint64_t *if_version;
+};
+
+/* It has exactly one of `text`, `bytes`, `path` and `stream`. Only a text may have no bytes. */
 struct shoal_document {
     const char *id;    /* Its extension helps to tell the format. A text "a.md" is Markdown. */
     const char *type;  /* a media type; NULL: not known */
@@ -421,6 +432,7 @@ struct shoal_document {
     FILE *stream;      /* It is read to its end, and stays open. */
     struct shoal_labels labels;
     const char *original; /* a JSON object that is only stored, unless it comes in parts; or NULL */
+    struct shoal_fields fields;
 };
 
 struct shoal_add {
@@ -437,6 +449,57 @@ struct shoal_add {
 int shoal_add(struct shoal *db, const char *collection, const struct shoal_add *what,
               bool (*event)(void *arg, const struct shoal_ingest_event *event), void *arg,
               struct shoal_ingested *out, char *why);
+
+/* --- documents as records ------------------------------------------------------------------- */
+
+/* In these calls a filter is JSON as in the HTTP API, and a shard key is as in struct shoal_add. */
+
+struct shoal_list {
+    const char *const *ids; /* up to 1,000, instead of a filter and an order; NULL: any */
+    size_t ids_len;
+    const char *filter;   /* NULL: none */
+    const char *order_by; /* "updated", "created", "id" or "metadata.NAME"; NULL: none */
+    bool descending;
+    bool with_text;
+    uint32_t limit;     /* 0: all the ids, or else 100 */
+    const char *offset; /* the *next of the page before; NULL: the first page */
+    const char *shard_key;
+};
+
+/* Gets documents by their ids, or lists them. *json is the answer of the HTTP API, with the records
+ * in result.documents. *next is NULL after the last page. Free both by shoal_text_free. */
+int shoal_list_documents(struct shoal *db, const char *collection, const struct shoal_list *list,
+                         char **json, char **next, char *why);
+int shoal_count_documents(struct shoal *db, const char *collection, const char *filter,
+                          uint64_t *out, char *why);
+
+/* What it does not name stays. */
+struct shoal_update {
+    const char *id;
+    const char *text;           /* NULL: nothing is embedded */
+    const char *type;           /* of the text, as in struct shoal_document */
+    struct shoal_labels labels; /* Only these fields of the metadata change; null removes one. */
+    struct shoal_fields fields;
+    const char *shard_key;
+};
+
+/* `version` (may be NULL) gets the new one. SHOAL_E_NOT_FOUND: no such document is stored. */
+int shoal_update_document(struct shoal *db, const char *collection,
+                          const struct shoal_update *update, uint64_t *version, char *why);
+
+/* It has exactly one of `ids`, `filter` and `all`. */
+struct shoal_deletion {
+    const char *const *ids; /* up to 1,000 */
+    size_t ids_len;
+    const uint64_t *if_versions; /* one for each id, as in struct shoal_fields; or NULL */
+    const char *filter;          /* It must have a condition. */
+    bool all;
+    const char *shard_key;
+};
+
+/* `deleted` (may be NULL) gets how many documents there were. */
+int shoal_delete_documents(struct shoal *db, const char *collection,
+                           const struct shoal_deletion *deletion, uint64_t *deleted, char *why);
 
 #ifdef __cplusplus
 }

@@ -5,6 +5,7 @@
 #define SHOAL_SYNC_FILES_H
 
 #include "base/err.h"
+#include "base/json/json_literal.h"
 
 #include <stdatomic.h>
 #include <stdbool.h>
@@ -18,13 +19,14 @@
     "for good, put any file into it"
 
 struct ingest_file {
-    char *path;           /* by which events name it */
-    const char *name;     /* by whose ending it is read; borrowed */
-    char *address;        /* its `source`; NULL: it came through a pipe */
-    int fd;               /* open while it is read */
-    const char *readers;  /* as JSON, borrowed; NULL: those that are stored stay */
-    const char *metadata; /* likewise */
-    const char *original; /* a JSON object for a document in one piece, borrowed; may be NULL */
+    char *path;             /* by which events name it */
+    const char *name;       /* by whose ending it is read; borrowed */
+    char *address;          /* its `source`; NULL: it came through a pipe */
+    int fd;                 /* open while it is read */
+    const char *readers;    /* as JSON, borrowed; NULL: those that are stored stay */
+    const char *metadata;   /* likewise */
+    const char *original;   /* a JSON object for a document in one piece, borrowed; may be NULL */
+    struct json_kv members; /* further ones of its document; it may be zeroed */
     uint64_t bytes;
     int64_t modified_s;     /* for its document; 0: it is not sent */
     int64_t changed_ns;     /* when anything about it changed */

@@ -1,14 +1,17 @@
 /* shoal_add(): documents go the way of an ingest's files (sync/read.h, sync/send.h). But each has
- * the id that it was given, none is skipped as unchanged, and the first failure ends it all. */
+ * the id that it was given, only the server skips an unchanged one, and the first failure ends it
+ * all. */
 #include "base/hash.h"
 #include "base/mem.h"
 #include "base/scope.h"
 #include "client/handle.h"
 #include "client/ingest/collection_store.h"
 #include "client/ingest/ingest.h"
+#include "client/records.h"
 #include "sync/ingest.h"
 #include "sync/read.h"
 #include "text/document.h"
+#include "text/text_type.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -42,13 +45,7 @@ static void on_event(void *arg, const struct ingest_event *event)
 
 static const char *type_of_text(const struct shoal_document *d)
 {
-    const char *dot = strrchr(d->id, '.');
-    enum document_format format = DOCUMENT_TEXT;
-    const bool is_markdown = dot != NULL &&
-                             document_format_parse(slice_from_str(dot + 1), &format, NULL) ==
-                                 SHOAL_OK &&
-                             format == DOCUMENT_MARKDOWN;
-    return d->type != NULL ? d->type : is_markdown ? "text/markdown" : "text/plain";
+    return d->type != NULL ? d->type : document_type_of_id(slice_from_str(d->id));
 }
 
 static struct slice bytes_of(const struct shoal_document *d)
@@ -110,8 +107,6 @@ static enum shoal_err add_one(struct document_adding *a, const struct shoal_docu
                                           .session = &a->session };
     file->metadata = file->metadata != NULL ? file->metadata
                                             : "{}"; /* The stored ones do not stay. */
-    /* With an original, a file without text keeps its document, and so the readers. */
-    file->original = d->original == NULL && d->text == NULL ? "{}" : d->original;
     const enum shoal_err rc = open_file(d, file, why);
     const bool goes_on = rc == SHOAL_OK && read_and_send(&a->sender, file, options);
     (void)close(file->fd);
@@ -143,6 +138,7 @@ static enum shoal_err describe(const struct shoal_document *d, struct ingest_fil
                                  .readers = d->labels.readers,
                                  .metadata = d->labels.metadata,
                                  .original = d->original,
+                                 .members = KV_BY(NULL, records__put_fields, &d->fields),
                                  .is_named = true };
     out->id = out->path = (char *)d->id;
     out->name = d->path != NULL && strchr(d->id, '.') == NULL ? d->path : d->id;
@@ -187,6 +183,10 @@ int shoal_add(struct shoal *db, const char *collection, const struct shoal_add *
     }
     to.store.defers = (what->flags & SHOAL_INGEST_DEFER) != 0;
     to.store.is_strict = true;
+    for (size_t i = 0; i < what->len; i++) {
+        /* A request that is sent again after its timeout could be refused for its own version. */
+        to.store.wait_ms = what->documents[i].fields.if_version != NULL ? 0 : to.store.wait_ms;
+    }
     a->what = what;
     a->listener = (struct ingest_listener){ event, arg };
     mutex_init(&a->mutex);

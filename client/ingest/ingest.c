@@ -4,6 +4,7 @@
 #include "base/scope.h"
 #include "client/handle.h"
 #include "client/ingest/collection_store.h"
+#include "client/records.h"
 #include "sync/ingest.h"
 
 struct shoal_ingested ingest__sums(struct ingest_sums s)
@@ -38,15 +39,9 @@ bool ingest__pass_on(void *arg, const struct ingest_event *e)
 enum shoal_err ingest__check(const struct shoal_labels *labels, const char *original,
                              struct errbuf *why)
 {
-    const char *const names[] = { "metadata", "readers", "original" };
-    const char *const texts[] = { labels->metadata, labels->readers, original };
-    for (size_t i = 0; i < 3; i++) {
-        SCOPED(json_free) struct json_doc *doc = NULL;
-        if (texts[i] != NULL && json_parse(slice_from_str(texts[i]), &doc, why) != SHOAL_OK) {
-            return err_at(why, why->code, "%s", names[i]);
-        }
-    }
-    return SHOAL_OK;
+    TRY(records__check_json("metadata", labels->metadata, why));
+    TRY(records__check_json("readers", labels->readers, why));
+    return records__check_json("original", original, why);
 }
 
 int shoal_ingest(struct shoal *db, const char *collection, const struct shoal_ingest *what,

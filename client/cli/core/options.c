@@ -69,7 +69,7 @@ const struct config_option cli_options[] = {
       .help = "search, ask, chat, eval: how many results or passages; 5 by default. "
               "context: how many hits, up to 64; as many as fit by default. "
               "grep: how many lines; all by default. tables: how many tables; 100 by default. "
-              "sql: how many rows; 100,000 by default." },
+              "sql: how many rows; 100,000 by default. documents: how many; all by default." },
     { OPTION("max-tokens", CONFIG_U64, "N", NULL), .min = 1, .max = 1000000,
       .help = "context: the budget; 2,000 by default." },
     { OPTION("effort", CONFIG_STRING, "NAME", "auto"),
@@ -93,8 +93,7 @@ const struct config_option cli_options[] = {
               "show it; for read, markdown, text or blocks." },
     { OPTION("filter", CONFIG_STRING, "JSON", NULL),
       .help = "export, search, context, ask, chat, eval, grep, outline, read, tables, sql, "
-              "documents delete: only the points "
-              "or documents that match." },
+              "documents: only the points or documents that match." },
     { OPTION("vector-name", CONFIG_STRING, "NAME", NULL),
       .help = "export, import: the vector to use, if points have several." },
     { OPTION("ids", CONFIG_STRING, "FILE", NULL),
@@ -109,15 +108,35 @@ const struct config_option cli_options[] = {
               "(\"sharding_method\": \"custom\") or is new." },
     { FLAG("sync"), .help = "ingest: removes documents whose files have left the named folders." },
     { FLAG("allow-empty"),
-      .help = "ingest: lets --sync treat an empty folder as empty, and not as an unmounted disk." },
+      .help = "ingest: lets --sync treat an empty folder as empty, and not as an unmounted disk. "
+              "documents add, documents update: accepts a blank text." },
     { FLAG("keep-originals"),
       .help = "ingest, source add: the collection also keeps each file of "
               "up to 16 MiB, so that the console can show the pages of a PDF file." },
     { OPTION("readers", CONFIG_STRING, "NAMES", NULL), .repeats = true, .in_lines = true,
-      .help = "ingest: who may read the files, as in user:ada,group:sales; or everybody. source "
-              "add: also a rule such as hr/=group:hr, which may be repeated." },
+      .help = "ingest, documents: who may read them, as in user:ada,group:sales; or everybody. "
+              "source add: also a rule such as hr/=group:hr, which may be repeated." },
     { OPTION("metadata", CONFIG_STRING, "JSON", NULL),
-      .help = "ingest, documents set: fields of the documents' metadata, as an object." },
+      .help = "ingest, documents: fields of the documents' metadata, as an object." },
+    { OPTION("title", CONFIG_STRING, "TEXT", NULL),
+      .help = "documents add, documents update: its title." },
+    { OPTION("source", CONFIG_STRING, "URL", NULL),
+      .help = "documents add, documents update: its address, which citations show." },
+    { OPTION("expires-at", CONFIG_STRING, "TIME", NULL),
+      .help = "documents add, documents update: when it vanishes, as in 2030-01-31T12:00:00Z; or "
+              "never." },
+    { OPTION("ttl", CONFIG_DURATION_MS, "TIME", NULL), .min = 1000,
+      .help = "documents add, documents update: how long it lasts from now, such as 30d." },
+    { OPTION("if-version", CONFIG_U64, "N", NULL),
+      .help = "documents add, documents update, documents delete: fails unless the document has "
+              "this version; 0 means that there is none." },
+    { OPTION("order-by", CONFIG_STRING, "FIELD", NULL),
+      .help = "documents: lists them by updated, created, id or metadata.NAME." },
+    { FLAG("descending"), .help = "documents: the newest or highest come first." },
+    { OPTION("offset", CONFIG_STRING, "TEXT", NULL),
+      .help = "documents: goes on where a list with --limit has ended." },
+    { FLAG("with-text"), .help = "documents: also prints their texts." },
+    { FLAG("all"), .help = "documents delete: deletes all documents." },
     { OPTION("show-metadata", CONFIG_STRING, "FIELDS", NULL),
       .help = "context, ask, chat, eval: the fields of the metadata that a model reads, as in "
               "author,date." },

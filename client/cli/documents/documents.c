@@ -1,5 +1,5 @@
-/* shoal documents: what is stored in a collection of documents: the list, one of them, and taking
- * some away.
+/* shoal documents: what is stored in a collection of documents: the list, one of them, and
+ * changing or deleting some.
  *
  * On the command line a document may be called by its id or, where its file is still there, by any
  * path that leads to the file. A tenant's document is named together with --tenant. */
@@ -7,8 +7,10 @@
 
 #include "base/mem.h"
 #include "client/cli/core/command.h"
+#include "client/cli/core/readers.h"
 #include "client/cli/folders/refresh.h"
 #include "sync/address.h"
+#include "text/text_type.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -17,12 +19,14 @@
 #define BODY_MAX (1u << 20)
 #define ANSWER_BYTES_MAX (512u << 20)
 #define PAGE 1000
+#define TEXTS_PAGE 100
 
 /* --- the list ------------------------------------------------------------------------------- */
 
 struct document_list {
     struct buf pages;     /* struct cli_reply */
     struct buf documents; /* struct json_value, of all pages */
+    struct slice next;    /* the offset behind --limit; empty: there are no more */
 };
 
 static void list_release(struct document_list *l)
@@ -35,22 +39,41 @@ static void list_release(struct document_list *l)
 }
 SCOPE_VALUE(struct document_list, list_release);
 
+/* A whole list is sorted here. A part of one needs the server's order. */
+static const char *order_of(const struct cli *cli)
+{
+    const bool needs_order = config_is_set(cli->options, "limit") ||
+                             config_is_set(cli->options, "offset") ||
+                             config_bool(cli->options, "descending");
+    const char *order = config_string(cli->options, "order-by");
+    return order == NULL && needs_order ? "id" : order;
+}
+
 static int fetch_all(struct cli *cli, struct document_list *out)
 {
-    struct slice offset = { NULL, 0 };
+    const struct slice filter = slice_from_str(config_string(cli->options, "filter"));
+    const uint64_t page_len = config_bool(cli->options, "with-text") ? TEXTS_PAGE : PAGE;
+    uint64_t left = config_is_set(cli->options, "limit") ? config_u64(cli->options, "limit")
+                                                         : UINT64_MAX;
+    out->next = slice_from_str(config_string(cli->options, "offset"));
     do {
         SCOPED(cli_reply_release) struct cli_reply page = { 0 };
         CLI_TRY(cli_call(cli, CLI_POST("/documents/list{owner}"),
-                         JSON_KVS(KV_INT("limit", PAGE),
-                                  KV_IF(offset.len > 0, KV("offset", offset)), cli_shard_key(cli)),
+                         JSON_KVS(KV("limit", left < page_len ? left : page_len),
+                                  KV_IF(out->next.len > 0, KV("offset", out->next)),
+                                  KV_IF(filter.len > 0, KV_RAW("filter", filter)),
+                                  KV_IF(order_of(cli) != NULL, KV("order_by", order_of(cli))),
+                                  cli_option(cli, "descending", "descending"),
+                                  cli_option(cli, "with_text", "with-text"), cli_shard_key(cli)),
                          &page));
         CLI_TRY(cli_report(buf_append(&out->pages, &page, sizeof(page)), NULL));
         page.doc = NULL; /* The list owns it now. */
-        offset = cli_text(page.result, "next_offset", "");
+        out->next = cli_text(page.result, "next_offset", "");
         CLI_EACH (document, page.result, "documents") {
             CLI_TRY(cli_report(buf_append(&out->documents, &document, sizeof(document)), NULL));
+            left--;
         }
-    } while (offset.len > 0);
+    } while (out->next.len > 0 && left > 0);
     return CLI_OK;
 }
 
@@ -103,8 +126,10 @@ static int print_table(const struct json_value *documents, size_t len)
         printf("No documents.\n");
         return CLI_OK;
     }
-    /* The documents of tenants are sorted behind the others. */
-    const bool has_tenants = cli_text(documents[len - 1], "tenant", "").len > 0;
+    bool has_tenants = false;
+    for (size_t i = 0; i < len; i++) {
+        has_tenants = has_tenants || cli_text(documents[i], "tenant", "").len > 0;
+    }
     struct cli_table t = table_make(columns, has_tenants ? 7 : 6);
     for (const struct json_value *d = documents; d < documents + len; d++) {
         TABLE_PUT(&t, *d, "{id}", "{title}");
@@ -120,20 +145,55 @@ static int print_table(const struct json_value *documents, size_t len)
     return CLI_OK;
 }
 
+static void print_text(struct json_value document)
+{
+    const struct slice text = cli_text(document, "text", "");
+    cli_put(text);
+    printf("%s", text.len > 0 && text.data[text.len - 1] == '\n' ? "" : "\n");
+}
+
 static int list_documents(struct cli *cli)
 {
     SCOPED(list_release)
-    struct document_list l = { buf_make(ANSWER_BYTES_MAX), buf_make(ANSWER_BYTES_MAX) };
+    struct document_list l = { .pages = buf_make(ANSWER_BYTES_MAX),
+                               .documents = buf_make(ANSWER_BYTES_MAX) };
     CLI_TRY(cli_refresh(cli, NULL));
     CLI_TRY(fetch_all(cli, &l));
     struct json_value *documents = (void *)l.documents.data;
     const size_t len = l.documents.len / sizeof(*documents);
-    if (len > 0) {
+    if (len > 0 && order_of(cli) == NULL) {
         qsort(documents, len, sizeof(*documents), compare_ids);
     }
-    return cli_wants_json(cli)
-               ? cli_print_object(JSON_KVS(KV_LIST("documents", documents, len, json_value_type)))
-               : print_table(documents, len);
+    if (cli_wants_json(cli)) {
+        return cli_print_object(JSON_KVS(KV_LIST("documents", documents, len, json_value_type),
+                                         KV_IF(l.next.len > 0, KV("next_offset", l.next))));
+    }
+    CLI_TRY(print_table(documents, len));
+    for (size_t i = 0; i < len && config_bool(cli->options, "with-text"); i++) {
+        cli_print(documents[i], "\n--- {id}\n");
+        print_text(documents[i]);
+    }
+    if (l.next.len > 0) {
+        printf("More follow with this --offset: ");
+        cli_put_line(l.next);
+        printf("\n");
+    }
+    return CLI_OK;
+}
+
+static int count_documents(struct cli *cli)
+{
+    SCOPED(cli_reply_release) struct cli_reply reply = { 0 };
+    const struct slice filter = slice_from_str(config_string(cli->options, "filter"));
+    CLI_TRY(cli_refresh(cli, NULL));
+    CLI_TRY(cli_call(cli, CLI_POST("/documents/count{owner}"),
+                     JSON_KVS(KV_IF(filter.len > 0, KV_RAW("filter", filter)), cli_shard_key(cli)),
+                     &reply));
+    if (cli_wants_json(cli)) {
+        return cli_print_json(reply.result);
+    }
+    printf("%.0f\n", cli_number(reply.result, "count"));
+    return CLI_OK;
 }
 
 /* --- which one ------------------------------------------------------------------------------ */
@@ -225,7 +285,8 @@ static void print_part(struct shown *s, struct json_value result, bool is_first)
 {
     if (is_first) {
         cli_print(result,
-                  "[id      {id}\n][title   {title}\n][source  {source}\n][stored  {stored}\n]");
+                  "[id      {id}\n][title   {title}\n][source  {source}\n][stored  {stored}\n]"
+                  "[version {version}\n][expires {expires_at}\n]");
         print_warnings("", result);
     }
     CLI_EACH (passage, result, "passages") {
@@ -251,11 +312,34 @@ static int show_document(struct cli *cli, const char *id)
     return CLI_OK;
 }
 
+static int get_document(struct cli *cli, const char *id)
+{
+    SCOPED(cli_reply_release) struct cli_reply reply = { 0 };
+    CLI_TRY(cli_call(cli, CLI_POST("/documents/list{owner}"),
+                     JSON_KVS(KV_ARRAY("documents", KV(NULL, id)), KV_INT("limit", 1),
+                              KV_BOOL("with_text", true), cli_shard_key(cli)),
+                     &reply));
+    CLI_EACH (document, reply.result, "documents") {
+        if (cli_wants_json(cli)) {
+            return cli_print_json(document);
+        }
+        print_text(document);
+        return CLI_OK;
+    }
+    return cli_fail("the document has just been deleted");
+}
+
 static int delete_document(struct cli *cli, const char *id)
 {
     SCOPED(cli_reply_release) struct cli_reply reply = { 0 };
-    CLI_TRY(cli_call(cli, CLI_POST("/documents/delete{owner}"),
-                     JSON_KVS(KV_ARRAY("documents", KV(NULL, id)), cli_shard_key(cli)), &reply));
+    const struct json_kv versioned = KV_OBJECT(NULL, KV("id", id),
+                                               cli_option(cli, "if_version", "if-version"));
+    CLI_TRY(cli_call(
+        cli, CLI_POST("/documents/delete{owner}"),
+        JSON_KVS(KV_ARRAY("documents",
+                          config_is_set(cli->options, "if-version") ? versioned : KV(NULL, id)),
+                 cli_shard_key(cli)),
+        &reply));
     if (cli_number(reply.result, "deleted") == 0) {
         char text[SHOAL_WHY_MAX];
         (void)snprintf(text, sizeof(text),
@@ -315,6 +399,61 @@ static int show_documents(struct cli *cli)
     return for_each(cli, show_document);
 }
 
+static int get_documents(struct cli *cli)
+{
+    CLI_TRY(cli_refresh(cli, NULL));
+    return for_each(cli, get_document);
+}
+
+/* The words are NAME, the verb, ID and perhaps TEXT. */
+static int write_document(struct cli *cli, const char *route, const char *id)
+{
+    SCOPED(cli_reply_release) struct cli_reply reply = { 0 };
+    const struct slice metadata = slice_from_str(config_string(cli->options, "metadata"));
+    const struct slice readers = slice_from_str(config_string(cli->options, "readers"));
+    const bool has_text = cli->words_len > 3;
+    if (cli->folder != NULL) {
+        return cli_fail("a folder's index has what the folder has: edit the file");
+    }
+    if (readers.data != NULL && strchr(readers.data, '\n') != NULL) {
+        return cli_fail("give --readers once, with commas between the names");
+    }
+    CLI_TRY(documents_check_metadata(cli));
+    const struct json_kv document = KV_OBJECT(
+        NULL, KV("id", id), KV_IF(has_text, KV("text", cli->words[3])),
+        KV_IF(has_text, KV("type", document_type_of_id(slice_from_str(id)))),
+        KV_IF(metadata.len > 0, KV_RAW("metadata", metadata)),
+        KV_IF(readers.data != NULL, KV_BY("readers", readers_put, &readers)),
+        cli_option(cli, "title", "title"), cli_option(cli, "source", "source"),
+        cli_option(cli, "expires_at", "expires-at"), cli_option(cli, "ttl", "ttl"),
+        cli_option(cli, "if_version", "if-version"), cli_option(cli, "allow_empty", "allow-empty"));
+    CLI_TRY(cli_call(cli, route,
+                     JSON_KVS(KV_ARRAY("documents", document), cli_option(cli, "defer", "defer"),
+                              cli_shard_key(cli)),
+                     &reply));
+    CLI_EACH (outcome, reply.result, "documents") {
+        if (cli_wants_json(cli)) {
+            return cli_print_json(outcome);
+        }
+        cli_print(outcome, "{status} {id}, version {version}\n");
+    }
+    return CLI_OK;
+}
+
+static int add_document(struct cli *cli)
+{
+    return config_is_set(cli->options, "tenant")
+               ? cli_fail("--tenant: a document is added with the key of its tenant")
+               : write_document(cli, "PUT /v1/collections/{collection}/documents", cli->words[2]);
+}
+
+static int update_document(struct cli *cli)
+{
+    SCOPED(mem_free) char *id = NULL;
+    CLI_TRY(documents_find_id(cli, cli->words[2], &id));
+    return write_document(cli, CLI_POST("/documents/update{owner}"), id);
+}
+
 static int set_documents(struct cli *cli)
 {
     CLI_TRY(documents_check_metadata(cli));
@@ -331,12 +470,20 @@ static int delete_documents(struct cli *cli)
         return cli_fail("a folder's index has what the folder has: delete "
                         "the file, or name it in a .shoalignore");
     }
-    if (cli->words_len > 2 || filter.len == 0) {
-        return cli->words_len > 2 && filter.len == 0 ? for_each(cli, delete_document)
-                                                     : cli_usage(cli->command->usage);
+    const bool is_all = config_bool(cli->options, "all");
+    if ((cli->words_len > 2) + (filter.len > 0) + is_all != 1) {
+        return cli_usage("documents NAME delete ID..., or with --filter JSON or --all");
     }
-    CLI_TRY(cli_call(cli, CLI_POST("/documents/delete{owner}"),
-                     JSON_KVS(KV_RAW("filter", filter), cli_shard_key(cli)), &reply));
+    if (config_is_set(cli->options, "if-version") && cli->words_len != 3) {
+        return cli_usage("documents NAME delete ID --if-version N");
+    }
+    if (cli->words_len > 2) {
+        return for_each(cli, delete_document);
+    }
+    CLI_TRY(cli_call(
+        cli, CLI_POST("/documents/delete{owner}"),
+        JSON_KVS(is_all ? KV_BOOL("all", true) : KV_RAW("filter", filter), cli_shard_key(cli)),
+        &reply));
     cli_print(reply.result, "deleted {deleted:n} document{deleted:s}\n");
     return CLI_OK;
 }
@@ -345,17 +492,25 @@ static const struct cli_form forms[] = {
     { "documents NAME", "lists the documents of a collection", .run = list_documents },
     { "documents FOLDER", "lists the documents of a folder", .run = list_documents },
     { "documents NAME show ID...", "shows the stored details of documents", .run = show_documents },
+    { "documents NAME get ID...", "prints their texts, or with --json their records",
+      .run = get_documents },
+    { "documents NAME count", "counts them, or those that match --filter", .run = count_documents },
+    { "documents NAME add ID TEXT", "stores a text", .run = add_document },
+    { "documents NAME update ID [TEXT]", "changes what is named, and keeps the rest",
+      .run = update_document },
     { "documents NAME set ID...", "sets the fields that --metadata has", .run = set_documents },
     { "documents NAME delete ID...", "deletes documents", .run = delete_documents },
-    { "documents NAME delete", "deletes those that match --filter", .run = delete_documents },
+    { "documents NAME delete", "deletes those that match --filter, or --all",
+      .run = delete_documents },
     { 0 },
 };
 
 const struct cli_command cli_documents_command = {
     .name = "documents",
     .forms = { forms },
-    .usage = "documents NAME [show ID... | set ID... | delete ID...], or shoal documents FOLDER "
-             "[show ID...]",
+    .usage = "documents NAME [show ID... | get ID... | count | add ID TEXT | update ID [TEXT] | "
+             "set ID... | delete ID...], or shoal documents FOLDER "
+             "[show ID... | get ID... | count]",
     .name_at = 1,
     .takes_folder = true,
 };
