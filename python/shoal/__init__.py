@@ -25,6 +25,7 @@ from .errors import (
     RateLimited,
     TimedOut,
     Unavailable,
+    VersionMismatch,
 )
 from .folder import Folder, open_folder
 from .results import (
@@ -86,6 +87,7 @@ __all__ = [
     "TimedOut",
     "Unavailable",
     "Uploaded",
+    "VersionMismatch",
     "open",
     "open_folder",
 ]

@@ -6,6 +6,10 @@ only keeps: ``{"text", "metadata"?}``, and what a framework's store adds under i
 
 from __future__ import annotations
 
+import ctypes
+import datetime
+import math
+import operator
 import os
 import tempfile
 import uuid
@@ -16,7 +20,7 @@ from dataclasses import dataclass, field
 from typing import Any, Protocol, Union
 
 from . import _ingest, _library
-from ._arrays import inexact_integer, to_document_id, to_json
+from ._arrays import inexact_integer, to_document_id, to_json, to_plain
 from ._connection import Connection
 from ._ingest import OnProgress
 from .errors import InvalidRequest, NotFound
@@ -33,6 +37,9 @@ class Readable(Protocol):
 
 #: A text, the bytes of a file, a stream of either, or the path of a file.
 Content = Union[str, bytes, bytearray, memoryview, Readable, "os.PathLike[str]"]
+Moment = datetime.datetime | str
+#: Seconds, or a timedelta.
+Duration = float | datetime.timedelta
 
 
 @dataclass
@@ -41,6 +48,9 @@ class NewDocument:
     content: Content
     metadata: Mapping[str, Any] | None
     original: dict[str, Any] = field(default_factory=dict)
+    title: str | None = None
+    source: str | None = None
+    if_version: int | None = None
 
 
 @dataclass(frozen=True)
@@ -53,6 +63,33 @@ class Options:
     defer: bool = False
     keep_originals: bool = False
     progress: OnProgress = False
+    expires_at: Moment | None = None
+    ttl: Duration | None = None
+    allow_empty: bool = False
+
+
+def expiry_of(expires_at: Moment | None, ttl: Duration | None) -> dict[str, Any]:
+    """The members of a request. A time without a zone is local, as everywhere in Python."""
+    if isinstance(expires_at, datetime.datetime):
+        expires_at = expires_at.astimezone(datetime.UTC)
+    members = {} if expires_at is None else {"expires_at": to_plain(expires_at)}
+    if not isinstance(members.get("expires_at", ""), str):
+        raise InvalidRequest(f"expires_at is {expires_at!r}, and not a datetime or a text")
+    if ttl is not None:
+        seconds = ttl.total_seconds() if isinstance(ttl, datetime.timedelta) else ttl
+        if not 0 < seconds <= (1 << 32) - 1:
+            raise InvalidRequest(f"ttl is {ttl!r}; it must be over 0, and below 136 years")
+        members["ttl"] = math.ceil(seconds)
+    return members
+
+
+def _each(name: str, values: Any, count: int) -> list[Any]:
+    """A single value is not taken for a list of its characters or keys."""
+    is_single = isinstance(values, (str, Mapping)) or not isinstance(values, Iterable)
+    listed = [None] * count if values is None else [values] if is_single else list(values)
+    if len(listed) != count:
+        raise InvalidRequest(f"there must be as many {name} as texts")
+    return listed
 
 
 def _is_content(value: object) -> bool:
@@ -70,18 +107,33 @@ def documents_of(
     contents: Any,
     ids: Iterable[object] | None,
     metadatas: Iterable[Mapping[str, Any] | None] | None,
+    titles: Iterable[str | None] | None = None,
+    sources: Iterable[str | None] | None = None,
+    if_versions: Iterable[int | None] | int | None = None,
 ) -> list[NewDocument]:
+    if isinstance(contents, Mapping):
+        raise InvalidRequest("texts is a mapping; write add(d.values(), ids=d.keys())")
+    if hasattr(type(contents), "columns"):
+        raise InvalidRequest('texts is a table; write add(frame["text"], ids=frame["id"])')
     contents = [contents] if _is_content(contents) else list(contents)
     for at, content in enumerate(contents):
         if not _is_content(content):
             raise InvalidRequest(
                 f"texts[{at}] is {content!r:.40}, and not a text, bytes, a stream or a path"
             )
-    given: list[object] = list(map(_default_id, contents) if ids is None else ids)
-    metadatas = [None] * len(contents) if metadatas is None else list(metadatas)
-    if not len(contents) == len(given) == len(metadatas):
-        raise InvalidRequest("there must be as many ids and metadatas as texts")
-    return list(map(NewDocument, map(to_document_id, given), contents, metadatas))
+    count = len(contents)
+    given = _each("ids", list(map(_default_id, contents)) if ids is None else ids, count)
+    documents = list(
+        map(NewDocument, map(to_document_id, given), contents, _each("metadatas", metadatas, count))
+    )
+    for document, title, source, version in zip(
+        documents,
+        _each("titles", titles, count),
+        _each("sources", sources, count),
+        _each("versions", if_versions, count),
+    ):
+        document.title, document.source, document.if_version = title, source, version
+    return documents
 
 
 def _encode(text: str, id: str) -> bytes:
@@ -126,6 +178,22 @@ def _set_stream(
             block = stream.read(BLOCK_BYTES)
 
 
+def _fields_of(document: NewDocument, options: Options) -> _library.Fields:
+    expiry = expiry_of(options.expires_at, options.ttl)
+    out = _library.Fields(ttl_s=expiry.get("ttl", 0), allow_empty=options.allow_empty)
+    texts = {"title": document.title, "source": document.source}
+    for name, value in {**texts, "expires_at": expiry.get("expires_at")}.items():
+        if value is not None and (not isinstance(value, str) or "\0" in value):
+            raise InvalidRequest(f"{document.id}: its {name} must be a text without NUL")
+        setattr(out, name, None if value is None else _encode(value, document.id))
+    if document.if_version is not None:
+        version = operator.index(document.if_version)
+        if not 0 <= version < 1 << 64:
+            raise InvalidRequest(f"{document.id}: {version} is no version")
+        out.if_version = ctypes.pointer(ctypes.c_uint64(version))
+    return out
+
+
 def _convert(document: NewDocument, options: Options, files: ExitStack) -> _library.Document:
     content = document.content
     if "\0" in document.id:
@@ -136,6 +204,7 @@ def _convert(document: NewDocument, options: Options, files: ExitStack) -> _libr
         id=_encode(document.id, document.id),
         type=_library.text(options.type),
         labels=_ingest.labels_of(document.metadata, options.readers),
+        fields=_fields_of(document, options),
     )
     if isinstance(content, str):
         _set_text(out, document, content)

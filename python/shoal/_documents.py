@@ -8,7 +8,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 
 from . import _adding, _ingest
-from ._adding import Content
+from ._adding import Content, Duration, Moment
 from ._arrays import inexact_integer, to_document_id
 from ._connection import Connection
 from ._ingest import OnProgress
@@ -104,21 +104,32 @@ class DocumentWriting(ABC):
         self,
         texts: Content | Sequence[Content],
         *,
-        ids: Sequence[str] | None = None,
+        ids: Sequence[str | int] | None = None,
         metadatas: Sequence[Metadata | None] | None = None,
+        titles: Sequence[str | None] | None = None,
+        sources: Sequence[str | None] | None = None,
+        expires_at: Moment | None = None,
+        ttl: Duration | None = None,
+        if_version: Sequence[int | None] | int | None = None,
+        allow_empty: bool = False,
         shard_key: ShardKey | None = None,
         readers: Readers | None = None,
         type: str | None = None,
         defer: bool = False,
         progress: OnProgress = False,
     ) -> list[str]:
-        """Stores documents and gives their ids. One that is there already is replaced.
+        """Stores documents and gives their ids. One that is there already is replaced, or is left
+        alone if it is the same.
 
         Each may be anything that :meth:`upload` takes, which explains the parameters. The first
         that cannot be stored raises an error; earlier ones may be stored.
+
+        :param if_version: one for each text.
         """
-        documents = _adding.documents_of(texts, ids, metadatas)
-        options = _adding.Options(type, readers, shard_key, defer, False, progress)
+        documents = _adding.documents_of(texts, ids, metadatas, titles, sources, if_version)
+        options = _adding.Options(
+            type, readers, shard_key, defer, False, progress, expires_at, ttl, allow_empty
+        )
         _adding.add(self._connected(), self.name, documents, options)
         return [document.id for document in documents]
 
@@ -129,6 +140,12 @@ class DocumentWriting(ABC):
         id: str | None = None,
         type: str | None = None,
         metadata: Metadata | None = None,
+        title: str | None = None,
+        source: str | None = None,
+        expires_at: Moment | None = None,
+        ttl: Duration | None = None,
+        if_version: int | None = None,
+        allow_empty: bool = False,
         readers: Readers | None = None,
         defer: bool = False,
         progress: OnProgress = False,
@@ -137,49 +154,99 @@ class DocumentWriting(ABC):
     ) -> Uploaded:
         """Stores one document of any size, in the place of one with the same id.
 
-        Content without bytes is refused, as is a stream at its end. Content without text gets a
-        warning, and leaves a document without passages.
+        Content without text is refused, as is a stream at its end. The stored version then stays.
 
         :param content: a text, the bytes of a file of any format, a stream, or a ``pathlib.Path``.
         :param id: by default the path or the stream's name, or else a new UUID. Its extension helps
             to tell the format: a text ``fees.md`` is Markdown.
         :param type: a media type such as ``text/markdown``, which counts before the extension.
+        :param source: its address, which citations show.
+        :param expires_at: when it vanishes: a datetime, or a text of RFC 3339.
+        :param ttl: the seconds or the timedelta until then, instead.
+        :param if_version: stores it only if the stored one has this version, or with 0, if there is
+            none. Otherwise it raises :class:`VersionMismatch`.
+        :param allow_empty: content without text leaves a document without passages.
         :param readers: as for ``set_readers``. By default a document keeps those that it has.
         :param defer: returns when it is found by its words; the vectors follow in the background.
         :param progress: True for a bar, or a function that is called with each :class:`Progress`.
         :param keep_original: the collection also keeps a file of up to 16 MiB.
         """
-        if isinstance(content, str) and not content.strip():  # `add` stores it without a warning.
-            content = content.encode()
         ids = None if id is None else [id]
-        documents = _adding.documents_of([content], ids, [_exact(metadata)])
-        options = _adding.Options(type, readers, shard_key, defer, keep_original, progress)
+        documents = _adding.documents_of(
+            [content], ids, [_exact(metadata)], [title], [source], [if_version]
+        )
+        options = _adding.Options(
+            type, readers, shard_key, defer, keep_original, progress, expires_at, ttl, allow_empty
+        )
         result = _adding.add(self._connected(), self.name, documents, options)
         id = documents[0].id
         return Uploaded(id, result.chunks, tuple(result.warnings.get(id, ())))
 
-    def _change(self, route: str, documents: Iterable[str], key: str, **body: object) -> int:
+    def update(
+        self,
+        id: str | int,
+        text: str | None = None,
+        *,
+        metadata: Metadata | None = None,
+        title: str | None = None,
+        source: str | None = None,
+        readers: Readers | None = None,
+        expires_at: Moment | None = None,
+        ttl: Duration | None = None,
+        if_version: int | None = None,
+        type: str | None = None,
+        allow_empty: bool = False,
+        defer: bool = False,
+        shard_key: ShardKey | None = None,
+    ) -> int:
+        """Changes a document, which keeps all that is not named, and gives its new version. One
+        that is not stored is :class:`NotFound`. Only a new text or title is embedded.
+
+        :param metadata: the fields to set. None removes one, and the others stay.
+        :param expires_at: "never" removes the expiry.
+
+        The other parameters are those of :meth:`upload`.
+        """
+        named: dict[str, Any] = {"text": text, "metadata": _exact(metadata), "title": title}
+        named |= {"source": source, "readers": readers, "type": type}
+        document: dict[str, Any] = {name: v for name, v in named.items() if v is not None}
+        document |= _adding.expiry_of(expires_at, ttl)
+        document |= {} if if_version is None else {"if_version": if_version}
+        document |= {"id": to_document_id(id), "allow_empty": allow_empty}
+        body = {"documents": [document], "defer": defer, **_key(shard_key)}
+        return int(self._call("POST", "/documents/update", body)["documents"][0]["version"])
+
+    def _change(self, route: str, documents: Iterable[str | int], key: str, **body: object) -> int:
         ids = list(dict.fromkeys(map(to_document_id, documents)))
         bodies = ({"documents": part, **body} for part in _parts(ids, DOCUMENTS_MAX))
         return sum(self._call("POST", f"/documents/{route}", each)[key] for each in bodies)
 
     def remove(
         self,
-        *documents: str,
+        *documents: str | int,
         filter: Mapping[str, Any] | None = None,
+        all: bool = False,
+        if_version: int | None = None,
         shard_key: ShardKey | None = None,
     ) -> int:
         """Removes documents by their ids, or those that match, and gives how many there were.
 
         :param filter: as for ``search``. One that matches everything by its form is refused, and so
             is a key that no passage has.
+        :param all: removes all documents, instead of ids or a filter.
+        :param if_version: removes one document only if it has this version, or else raises
+            :class:`VersionMismatch`.
         """
-        if filter is None:
+        if bool(documents) + (filter is not None) + bool(all) > 1:
+            raise InvalidRequest("give either ids, a filter or all=True")
+        body: dict[str, Any] = {"all": True} if all else {"filter": filter}
+        if if_version is not None:
+            if len(documents) != 1:
+                raise InvalidRequest("if_version is for one document, by its id")
+            body = {"documents": [{"id": to_document_id(documents[0]), "if_version": if_version}]}
+        elif filter is None and not all:
             return self._change("delete", documents, "deleted", **_key(shard_key))
-        if documents:
-            raise InvalidRequest("give either ids or a filter")
-        body = {"filter": filter, **_key(shard_key)}
-        return int(self._call("POST", "/documents/delete", body)["deleted"])
+        return int(self._call("POST", "/documents/delete", body | _key(shard_key))["deleted"])
 
     def set_readers(self, *documents: str, readers: Readers) -> int:
         """Says who may read the documents, and gives how many there are.

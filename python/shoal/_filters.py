@@ -74,6 +74,34 @@ def expand(
     return {"must": conditions}
 
 
+def always_holds(filter: Any) -> bool:
+    """Whether a filter of Shoal matches everything by its form. Qdrant's routes accept that."""
+    return _outcome(filter) is True
+
+
+def _outcome(filter: Any) -> bool | None:
+    """None: it depends on the point."""
+    if not isinstance(filter, Mapping) or not filter.keys() <= CLAUSES:
+        return None
+
+    def each(clause: Any) -> list[bool | None]:
+        return [_outcome(c) for c in ([clause] if isinstance(clause, Mapping) else clause or ())]
+
+    def at_least(count: int, outcomes: list[bool | None]) -> bool | None:
+        if outcomes.count(True) >= count:
+            return True
+        return False if len(outcomes) - outcomes.count(False) < count else None
+
+    should, some = each(filter.get("should")), filter.get("min_should") or {}
+    parts = [
+        *each(filter.get("must")),
+        *(None if outcome is None else not outcome for outcome in each(filter.get("must_not"))),
+        at_least(min(1, len(should)), should),
+        at_least(some.get("min_count", 0), each(some.get("conditions"))),
+    ]
+    return at_least(len(parts), parts)
+
+
 def any_of(conditions: Sequence[Mapping[str, Any]]) -> dict[str, Any]:
     return {"should": list(conditions)} if conditions else NOTHING  # an empty clause matches all
 

@@ -103,7 +103,7 @@ def run(
                     text = event.text.removeprefix("warning: ")
                     unread.setdefault(event.path, []).append(text)
                     warnings.warn(f"{event.path}: {text}", stacklevel=4)
-                elif event.note == CUT or (event.note == NO_TEXT and is_add):
+                elif event.note == CUT:
                     warnings.warn(f"{event.path}: {event.text}", stacklevel=4)
                 elif event.note == NO_ORIGINALS:
                     warnings.warn(event.text, stacklevel=4)

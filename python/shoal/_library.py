@@ -125,6 +125,17 @@ class Ingest(ctypes.Structure):
     ]
 
 
+class Fields(ctypes.Structure):
+    _fields_ = [
+        ("title", c_char_p),
+        ("source", c_char_p),
+        ("expires_at", c_char_p),
+        ("ttl_s", c_uint32),
+        ("allow_empty", c_bool),
+        ("if_version", POINTER(c_uint64)),
+    ]
+
+
 class Document(ctypes.Structure):
     _fields_ = [
         ("id", c_char_p),
@@ -136,6 +147,7 @@ class Document(ctypes.Structure):
         ("stream", c_void_p),
         ("labels", Labels),
         ("original", c_char_p),
+        ("fields", Fields),
     ]
 
 

@@ -20,6 +20,8 @@ if TYPE_CHECKING:
 
 #: The first chunk of a document has its original.
 FIRST_CHUNK = {"key": "chunk", "match": {"value": 0}}
+#: Of long metadata a passage has a part, in which this names the point with the whole.
+REST_IN = "_rest_in"
 #: Documents of one request; each comes with all its text.
 PAGE = 100
 
@@ -70,7 +72,8 @@ def write(
     documents = _adding.documents_of(texts, ids, metadatas)
     for document, original in zip(documents, originals):
         document.original.update(original)
-    _adding.add(collection._connected(), collection.name, documents, _adding.Options())
+    options = _adding.Options(allow_empty=True)  # Frameworks have documents without content.
+    _adding.add(collection._connected(), collection.name, documents, options)
     return [document.id for document in documents]
 
 
@@ -90,9 +93,14 @@ def search(
 
 def count(collection: Collection) -> int:
     try:
-        return collection.count(filter={"must": [FIRST_CHUNK]})
+        return collection.count(of="documents")
     except NotFound:
         return 0
+
+
+def having(*paths: str) -> dict[str, Any]:
+    """A filter for the documents that have one of these members, as a store writes them."""
+    return {"should": [{"must_not": [{"is_empty": {"key": path}}]} for path in paths]}
 
 
 def with_ids(ids: Iterable[object]) -> dict[str, Any]:
@@ -111,7 +119,9 @@ def read(collection: Collection, filter: Filter | None) -> Iterator[Stored]:
     """The documents that match."""
     for payload in _first_chunks(collection, filter, True):
         text = payload.get("original", {}).get("text")
-        text = _joined_text(collection, payload["document"]) if text is None else text
+        if text is None:
+            found = collection.get([payload["document"]], of="documents")
+            text = found[0].text if found else None  # It may have been removed meanwhile.
         if text is not None:
             yield _stored(payload["document"], text, payload, True)
 
@@ -125,11 +135,17 @@ def originals_of(collection: Collection, ids: Iterable[str]) -> dict[str, Mappin
 def hits(collection: Collection, passages: Sequence[Passage]) -> list[Stored]:
     """Each passage with the id and the metadata of its document. One that is all of its document
     has the text as it was written."""
-    points = collection.get([p.id for p in passages]) if passages else []
+    points = collection.get([p.id for p in passages], of="points") if passages else []
     payloads = {str(point.id): point.payload or {} for point in points}
+    head_ids = {id: (p.get("metadata") or {}).get(REST_IN) for id, p in payloads.items()}
+    wanted = [id for id in head_ids.values() if id]
+    heads = collection._get_points(wanted, with_payload=["metadata"])
+    wholes = {str(head.id): head.payload or {} for head in heads}
     found = []
     for passage in passages:
         payload = payloads.get(passage.id, {})
+        if head_id := head_ids.get(passage.id):
+            payload = {**payload, "metadata": wholes.get(head_id, {}).get("metadata")}
         is_whole = payload.get("chunks") == 1
         text = passage.text or payload.get("text") or passage.quote or ""
         text = payload.get("original", {}).get("text", text) if is_whole else text
@@ -167,36 +183,3 @@ def _first_chunks(
         body["offset"] = page.get("next_page_offset")
         if body["offset"] is None:
             return
-
-
-def _joined_text(collection: Collection, id: str) -> str | None:
-    """The text of a document that has no original, as files and earlier versions have stored."""
-    passages: list[Mapping[str, Any]] = []
-    body: dict[str, Any] = {"document": id}
-    while True:
-        try:
-            found = collection._call("POST", "/documents/show", body)
-        except NotFound:
-            return None  # it was removed meanwhile
-        passages += found["passages"]
-        body["offset"] = found.get("next_offset")
-        if body["offset"] is None:
-            return _join(passages)
-
-
-def _join(passages: Iterable[Mapping[str, Any]]) -> str:
-    """A passage ends with the bytes from ``begin`` to ``end`` of the text; what it has before
-    them is said again. Between two passages lie blanks, or the heading of the second."""
-    text, end, section = bytearray(), 0, ""
-    for passage in sorted(passages, key=lambda p: p["chunk"]):
-        gap = passage["begin"] - end
-        own = passage["text"].encode()[passage["begin"] - passage["end"] :]
-        if gap > 0 and text:
-            has_lines = b"\n" in own.replace(b"\n\n", b"")
-            text += b"\n\n" if gap > 1 else b"\n" if has_lines else b" "
-        heading = passage["section"].rpartition(" > ")[2].encode()
-        if passage["section"] != section and 0 < len(heading) < gap:
-            text += heading + b"\n\n"
-        text += own[max(0, -gap) :]
-        end, section = passage["end"], passage["section"]
-    return text.decode(errors="replace")

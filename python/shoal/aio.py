@@ -21,7 +21,8 @@ from typing import TYPE_CHECKING, Any, Callable, NoReturn, TypeVar
 from . import database, folder
 from ._answers import AnswerStream
 from ._awaiting import on_loop, on_worker, until_ready
-from .database import PAGE, Collection, Database
+from ._verbs import PAGE
+from .database import Collection, Database
 from .results import Answer, Passages
 
 if TYPE_CHECKING:
@@ -164,6 +165,7 @@ class AsyncCollection:
     ingest = _awaited(Collection.ingest)
     add = _awaited(Collection.add)
     upload = _awaited(Collection.upload)
+    update = _awaited(Collection.update)
     set_metadata = _awaited(Collection.set_metadata)
     search = _awaited(Collection.search)
     context = _awaited(Collection.context)

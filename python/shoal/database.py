@@ -28,18 +28,18 @@ from ._arrays import (
     to_point_ids,
 )
 from ._connection import Connection, reading
-from ._documents import DocumentWriting, _key, _parts
+from ._documents import _key
 from ._erasure import DocumentErasure, TenantErasure
 from ._library import Why, check, interruptible, lib, text
 from ._opening import connect
 from ._point_expiry import expiring
 from ._reading import DocumentReading
 from ._rollouts import EmbedderChanges, Rollouts
+from ._verbs import PAGE, POINTS_MAX, Verbs, point_of
 from .errors import AlreadyExists, InvalidRequest, NotFound
 from .results import (
     Answer,
     Context,
-    Documents,
     Passages,
     Point,
     PointId,
@@ -65,16 +65,13 @@ DEFAULT_COLLECTION = "documents"
 DEFAULT_PORT = 6334
 #: Of one request about points.
 POINTS_BYTES = 8 << 20
-POINTS_MAX = 10_000
 #: Of one search.
 PASSAGES_MAX = 64
-#: Points of a page.
-PAGE = 1000
 QUERY_CUT = "the query is too long for the embedder, which has cut it"
 _ALL_TENANTS: Any = ...
 
 
-class Collection(EmbedderChanges, DocumentErasure, DocumentReading, DocumentWriting):
+class Collection(EmbedderChanges, DocumentErasure, DocumentReading, Verbs):
     """A collection of documents, or of vectors. It is made when something is stored in it."""
 
     def __init__(self, connection: Connection, name: str) -> None:
@@ -271,17 +268,6 @@ class Collection(EmbedderChanges, DocumentErasure, DocumentReading, DocumentWrit
         ) as stream:
             return stream.answer
 
-    def documents(self, *, filter: Filter | None = None) -> Documents:
-        """All documents that are stored, or those that match."""
-        found: list[Mapping[str, Any]] = []
-        body: dict[str, Any] = {"limit": PAGE, **({"filter": filter} if filter else {})}
-        while True:
-            page = self._call("POST", "/documents/list", body)
-            found += page["documents"]
-            body["offset"] = page.get("next_offset")
-            if body["offset"] is None:
-                return Documents.of(found)
-
     # --- points ---
 
     def upsert(
@@ -403,21 +389,6 @@ class Collection(EmbedderChanges, DocumentErasure, DocumentReading, DocumentWrit
 
         return interruptible(run)
 
-    def get(
-        self,
-        ids: Sequence[PointId | uuid.UUID],
-        *,
-        with_payload: bool = True,
-        with_vector: bool = False,
-    ) -> Points:
-        """Points by their ids; those that are not there are left out."""
-        what = {"with_payload": with_payload, "with_vector": with_vector}
-        return Points(
-            _point(found)
-            for part in _parts(to_point_ids(ids), PAGE)
-            for found in self._call("POST", "/points", {"ids": part, **what})
-        )
-
     def points(
         self,
         *,
@@ -434,30 +405,10 @@ class Collection(EmbedderChanges, DocumentErasure, DocumentReading, DocumentWrit
         }
         while True:
             page = self._call("POST", "/points/scroll", body)
-            yield from map(_point, page["points"])
+            yield from map(point_of, page["points"])
             body["offset"] = page.get("next_page_offset")
             if body["offset"] is None:
                 return
-
-    def delete(
-        self,
-        ids: Sequence[PointId | uuid.UUID] | None = None,
-        *,
-        filter: Filter | None = None,
-    ) -> None:
-        """Deletes points by their ids, or those that match. The filter ``{}`` matches all."""
-        if (ids is None) == (filter is None):
-            raise InvalidRequest("either ids or a filter is needed")
-        if filter is not None:
-            self._call("POST", "/points/delete?wait=true", {"filter": filter})
-            return
-        for part in _parts(to_point_ids(ids), POINTS_MAX):
-            self._call("POST", "/points/delete?wait=true", {"points": part})
-
-    def count(self, *, filter: Filter | None = None) -> int:
-        """The number of points (a document has several), or of those that match."""
-        body = {"exact": True, **({"filter": filter} if filter else {})}
-        return int(self._call("POST", "/points/count", body)["count"])
 
     def create_index(self, key: str, type: str = "keyword", *, is_tenant: bool = False) -> None:
         """Indexes a field of the payload, which makes filters on it faster. It may be repeated.
@@ -680,10 +631,6 @@ def _shown(fields: Sequence[str] | None) -> dict[str, Any]:
 def _of_document(id: str, tenant: str | None) -> Filter:
     names = {"document": id, **({"tenant": tenant} if tenant else {})}
     return {"must": [{"key": key, "match": {"value": name}} for key, name in names.items()]}
-
-
-def _point(found: Mapping[str, Any]) -> Point:
-    return Point(id=found["id"], payload=found.get("payload"), vector=found.get("vector"))
 
 
 def _take(hits: Any, dim: int) -> Points:

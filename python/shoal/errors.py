@@ -15,6 +15,10 @@ class InvalidRequest(Error, ValueError):
     """The request is wrong; repeating it is no use."""
 
 
+class VersionMismatch(InvalidRequest):
+    """The document does not have the version that ``if_version`` names. Read it again."""
+
+
 class NotFound(Error, LookupError):
     """There is no such collection, document or point."""
 
@@ -64,7 +68,7 @@ BY_CODE: dict[int, type[Error]] = {
 
 def of(code: int, why: str, cause: str = "", retry_after: int = 0) -> Error:
     """The exception for a status of libshoal, with its sentence and its details."""
-    error = BY_CODE.get(code, Error)(why)
+    error = (VersionMismatch if cause == "version_mismatch" else BY_CODE.get(code, Error))(why)
     error.code = code
     error.cause = cause or None
     if isinstance(error, Unavailable):

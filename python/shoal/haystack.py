@@ -78,7 +78,7 @@ def _comparison(collection: Collection, given: dict[str, Any]) -> dict[str, Any]
 
 
 def _original(document: Document, written: int) -> dict[str, Any]:
-    """What a document has beside its id, content and meta, and when it was written."""
+    """What a document has beside its id, content and meta, and when it was first written."""
     fields = dataclasses.replace(document, meta={}).to_dict(flatten=False)
     kept = {name: value for name, value in fields.items() if value is not None}
     kept = {name: value for name, value in kept.items() if name not in ("id", "content", "meta")}
@@ -111,7 +111,7 @@ class ShoalDocumentStore:
         return _stores.count(self.collection)
 
     def filter_documents(self, filters: dict[str, Any] | None = None) -> list[Document]:
-        """The documents that match, in the order in which they were written."""
+        """The documents that match, in the order in which they were first written."""
         found = _stores.read(self.collection, _filter(self.collection, filters))
         return [_document(d) for d in sorted(found, key=lambda d: d.original.get("written", 0))]
 
@@ -126,12 +126,15 @@ class ShoalDocumentStore:
         if policy in (DuplicatePolicy.FAIL, DuplicatePolicy.SKIP):
             given = self._new_among(given, policy)
         now = time.time_ns()
+        # A document keeps its place in the order, so one that is the same is not written again.
+        former = _stores.originals_of(self.collection, (d.id for d in given))
+        times = [former.get(d.id, {}).get("written", now + at) for at, d in enumerate(given)]
         _stores.write(
             self.collection,
             [d.content or "" for d in given],
             [d.id for d in given],
             [d.meta for d in given],
-            [_original(d, now + at) for at, d in enumerate(given)],
+            map(_original, given, times),
         )
         return len(given)
 
@@ -148,6 +151,10 @@ class ShoalDocumentStore:
 
     def delete_documents(self, document_ids: list[str]) -> None:
         _stores.remove(self.collection, document_ids)
+
+    def delete_all_documents(self) -> None:
+        """Removes all that such a store has written. The collection's other documents stay."""
+        self.delete_documents(_stores.ids_of(self.collection, _stores.having("original.written")))
 
 
 def _documents(store: ShoalDocumentStore, passages: Sequence[Passage]) -> list[Document]:

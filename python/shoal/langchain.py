@@ -69,25 +69,35 @@ class ShoalVectorStore(VectorStore):
         texts = list(texts)
         given: list[Any] = [None] * len(texts) if ids is None or len(ids) == 0 else list(ids)
         chosen = [str(uuid.uuid4()) if id in (None, "") else id for id in given]
-        return self.collection.add(texts, ids=chosen, metadatas=metadatas)
+        return self.collection.add(texts, ids=chosen, metadatas=metadatas, allow_empty=True)
 
     def delete(
-        self, ids: list[str] | None = None, *, filter: Filter | None = None, **more: Any
+        self,
+        ids: list[str] | None = None,
+        *,
+        filter: Filter | None = None,
+        all: bool = False,
+        **more: Any,
     ) -> bool | None:
-        """Removes the documents that have one of the ids and match the filter: without either, all.
-        One that is not there is no failure."""
+        """Removes the documents that have one of the ids and match the filter. One that is not
+        there is no failure.
+
+        :param all: removes all documents of the collection, whoever has stored them.
+        """
         if ids is None and more:
             raise InvalidRequest(
                 f"documents are deleted by ids or filter, not by {', '.join(more)}"
             )
-        if ids is None and filter is not None and not filter:
-            raise InvalidRequest("the filter is empty; delete() without one removes all documents")
+        if all and (ids is not None or filter is not None):
+            raise InvalidRequest("all=True goes without ids and a filter")
+        bound = dict(_filter(self.collection, filter) or {})
+        if ids is None and not all and _filters.always_holds(bound):
+            raise InvalidRequest("give ids or a filter with a condition, or else all=True")
         if isinstance(ids, str):
             ids = [ids]
         if ids is None or filter:
             bounds = [] if ids is None else [_stores.with_ids(ids)]
-            bounds += [dict(_filter(self.collection, filter) or {})]
-            ids = _stores.ids_of(self.collection, {"must": bounds})
+            ids = _stores.ids_of(self.collection, {"must": [*bounds, bound]})
         _stores.remove(self.collection, ids)
         return True
 
@@ -125,7 +135,8 @@ class ShoalVectorStore(VectorStore):
         left = list(self._search(query, max(k, fetch_k), filter))
         if not left:
             return []
-        points = self.collection.get([p.id for p in left], with_payload=False, with_vector=True)
+        ids = [p.id for p in left]
+        points = self.collection.get(ids, with_payload=False, with_vector=True, of="points")
         vectors = {str(point.id): point.vector or () for point in points}
         likeness = dict.fromkeys((p.id for p in left), -1.0)  # to the nearest that is chosen
         chosen = [left.pop(0)]

@@ -39,11 +39,14 @@ from pydantic import PrivateAttr
 from . import _filters, _stores
 from ._arrays import to_plain
 from .database import Collection
+from .errors import InvalidRequest
 from .results import Passage
 
 #: The id of a node's document is stored in the metadata, where filters reach it from each passage.
 SOURCE = "ref_doc_id"
 SOURCE_KEY = _filters.metadata_key(SOURCE)
+#: The documents that this store has written.
+NODES = _stores.having("original.llama_index", SOURCE_KEY)
 #: What is kept of a node beside its id, text and metadata.
 KEPT = {
     "relationships",
@@ -177,12 +180,16 @@ class ShoalVectorStore(BasePydanticVectorStore):
         **more: Any,
     ) -> None:
         """Removes the nodes that have one of the ids and match; without either, none."""
-        if node_ids is not None or filters is not None:
-            self._remove(_bounds(self._collection, node_ids, filters))
+        if node_ids is None and filters is None:
+            return
+        bounds = _bounds(self._collection, node_ids, filters)
+        if _filters.always_holds(bounds):
+            raise InvalidRequest("the filters match everything; that takes clear()")
+        self._remove(bounds if node_ids is not None else {"must": [NODES, bounds]})
 
     def clear(self) -> None:
-        """Removes all nodes."""
-        self._remove({})
+        """Removes all nodes. The other documents of the collection stay."""
+        self._remove(NODES)
 
     def _remove(self, filter: dict[str, Any]) -> None:
         _stores.remove(self._collection, _stores.ids_of(self._collection, filter))

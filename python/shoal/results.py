@@ -414,6 +414,16 @@ class Document:
     warnings: Sequence[str] = ()
     #: None: everybody may read it.
     readers: Sequence[str] | None = None
+    #: The text that was stored, or the plain text of a file. None: it was not asked for.
+    text: str | None = None
+    #: Each change gives it a higher one.
+    version: int = 1
+    #: These three are texts of RFC 3339.
+    created: str | None = None
+    updated: str | None = None
+    expires_at: str | None = None
+    #: The mirrored set that it belongs to.
+    set: str | None = None
 
     def __str__(self) -> str:
         return "\n    warning: ".join([f"{self.id}  {self.title}", *self.warnings])
@@ -421,6 +431,9 @@ class Document:
 
 class Documents(Table[Document]):
     """Documents of a collection."""
+
+    #: The ``offset`` that lists those behind the limit. None: there are no more.
+    next_offset: int | str | None = None
 
     @classmethod
     def of(cls, answer: Iterable[Mapping[str, Any]]) -> Documents:
@@ -448,7 +461,6 @@ class Uploaded:
     """A document that ``upload`` has stored."""
 
     id: str
-    #: 0 if no text was found in it; then nothing is stored.
     chunks: int
     #: What was not read of its file.
     warnings: Sequence[str] = ()

@@ -262,7 +262,7 @@ def test_documents_are_deleted_by_a_filter_that_is_not_empty(rig: Rig) -> None:
                     {"must": [{"key": "document", "match": {"value": "absent"}}]}):
         assert docs.remove(filter=nothing) == 0
     assert docs.remove(filter=where("keep", False)) == 221
-    assert (len(docs.documents()), docs.count()) == (9, 18)
+    assert (docs.count(), docs.count(of="points")) == (9, 18)
 
 
 def test_a_search_limits_the_hits_of_each_document(rig: Rig) -> None:

@@ -66,7 +66,7 @@ def test_a_short_filter_names_the_payload_of_points(shoal, db):  # noqa: F811
             points.delete(filter=wrong)
     points.delete(filter={"user": "ada"})
     assert [p.id for p in points.points()] == [2]
-    points.delete(filter={})
+    points.delete(all=True)
     assert points.count() == 0
 
 
@@ -145,7 +145,7 @@ def test_a_rate_limit_says_how_long_to_wait(shoal, db, server, way):  # noqa: F8
     key = db.call("POST", f"/v1/tenants/{way}/keys", {})["key"]
     with shoal.open(db.url if way == "http" else server.nng.replace("tcp", "shoal"),
                     api_key=key) as tenant:
-        tenant.count()
+        tenant.count(of="points")
         for call in (tenant.count, lambda: tenant.ask(QUESTION)):
             with pytest.raises(shoal.RateLimited) as refused:
                 call()

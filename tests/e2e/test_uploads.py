@@ -71,8 +71,8 @@ def test_what_cannot_be_stored_raises(rig: Rig, docs: Any, tmp_path: Path) -> No
     for content, more in (tmp_path, {}), ("a", {"readers": ["ada"]}), ("a", {"id": "a\0b"}):
         with pytest.raises(rig.package.InvalidRequest):
             docs.upload(content, **more)
-    with pytest.warns(UserWarning, match="it has no text"):
-        assert docs.upload(b" ", id="blank.txt").chunks == 0
+    with pytest.raises(rig.package.InvalidRequest, match="it has no text"):
+        docs.upload(b" ", id="blank.txt")
 
 
 def test_an_upload_without_bytes_is_refused(rig: Rig, docs: Any, tmp_path: Path) -> None:
@@ -82,7 +82,7 @@ def test_an_upload_without_bytes_is_refused(rig: Rig, docs: Any, tmp_path: Path)
         with pytest.raises(rig.package.InvalidRequest, match=r"a\.txt: .* at its end"):
             docs.upload(stream, id="a.txt")
     for empty in b"", "", tmp_path / "empty":
-        with pytest.raises(rig.package.InvalidRequest, match=r"a\.txt: it has no bytes"):
+        with pytest.raises(rig.package.InvalidRequest, match="it has no (bytes|text)"):
             docs.upload(empty, id="a.txt")
     assert [p.text for p in docs.search(FERRY)] == [FERRY]
     assert [d.readers for d in docs.documents()] == [["user:ada"]]
@@ -96,8 +96,10 @@ def test_an_upload_without_text_opens_no_document(
     rig: Rig, docs: Any, name: str, blank: Any, keeps: bool
 ) -> None:
     docs.upload(FERRY, id=name, readers=["user:ada"])
-    with pytest.warns(UserWarning, match="it has no text"):
-        assert docs.upload(blank, id=name, keep_original=keeps).chunks == 0
+    with pytest.raises(rig.package.InvalidRequest, match="it has no text"):
+        docs.upload(blank, id=name, keep_original=keeps)
+    assert docs.get(name)[0].text == FERRY
+    assert docs.upload(blank, id=name, keep_original=keeps, allow_empty=True).chunks == 0
     assert not docs.search(FERRY)
     docs.upload(FERRY, id=name)
     assert [len(rig.db.acting_for(user=user)[docs.name].search(FERRY))

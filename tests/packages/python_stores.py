@@ -43,7 +43,7 @@ def test_langchain(db):
     assert [d.page_content for d in store.get_by_ids(["museum", "nothing"])] == [TEXTS[2]]
     answer = RunnableLambda(store.collection.ask).invoke(QUESTION)
     assert "six" in answer.text and answer.citations[0].document == "harbour"
-    with pytest.raises(shoal.InvalidRequest, match="filter is empty"):
+    with pytest.raises(shoal.InvalidRequest, match="all=True"):
         store.delete(filter={})
     assert store.delete("museum") and not store.get_by_ids(["museum"])
     assert asyncio.run(store.asimilarity_search("bread", k=1))[0].metadata["about"] == "bread"

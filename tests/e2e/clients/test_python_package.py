@@ -120,7 +120,10 @@ def test_langchain_filters_takes_many_and_spreads(collection):
         store.delete(where={"n": 1})
     assert store.delete(["0", "1", "2"], filter=ends) and len(collection.documents()) == 149
     assert store.delete([]) and len(collection.documents()) == 149
-    assert store.delete() and not collection.documents()
+    for nothing in {}, {"filter": {}}, {"filter": {"$and": []}}:
+        with pytest.raises(shoal.InvalidRequest, match="all=True"):
+            store.delete(**nothing)
+    assert store.delete(all=True) and not collection.documents()
     store.add_texts(["The harbour opens at six."] * 3 + ["Ships need a pilot in the harbour."])
     spread = store.max_marginal_relevance_search("When does the harbour open?", 2, lambda_mult=0.3)
     assert [d.page_content[:5] for d in spread] == ["The h", "Ships"]
@@ -129,7 +132,7 @@ def test_langchain_filters_takes_many_and_spreads(collection):
 def test_langchain_cleans_up_what_is_gone_already(collection):
     store, records = ShoalVectorStore(collection), InMemoryRecordManager("n")
     index([Document("old")], records, store, cleanup="full", key_encoder="sha256")
-    store.delete()
+    store.delete(all=True)
     done = index([Document("new")], records, store, cleanup="full", key_encoder="sha256")
     assert done["num_added"] == done["num_deleted"] == 1
 
@@ -263,3 +266,25 @@ def test_frames_go_in_with_their_names_dates_and_gaps(collection):
 def test_ten_thousand_texts_go_in_and_out_in_one_call(collection):
     ids = collection.add(np.array([f"screw {n}" for n in range(10_000)]))
     assert len(collection.documents()) == 10_000 == collection.remove(*ids)
+
+
+def test_a_store_clears_only_what_it_has_written(collection, haystack_store):
+    collection.add(["A file of somebody else."], ids=["other"])
+    nodes = LlamaStore(collection)
+    nodes.add([TextNode(id_="node", text="Bees.")])
+    with pytest.raises(shoal.InvalidRequest, match="clear"):
+        nodes.delete_nodes(filters=MetadataFilters(filters=[]))
+    haystack_store.write_documents([HaystackDocument(id="straw", content="Hens.")])
+    version = collection.get("straw")[0].version
+    haystack_store.write_documents([HaystackDocument(id="straw", content="Hens.")])
+    nodes.clear()
+    assert collection.count() == 2 and collection.get("straw")[0].version == version
+    haystack_store.delete_all_documents()
+    assert [d.id for d in collection.documents()] == ["other"]
+
+
+def test_each_hit_of_a_store_has_long_metadata_whole(collection):
+    store, metadata = ShoalVectorStore(collection), {"n": 1, "summary": "otter " * 500}
+    store.add_texts([LONG], [metadata])
+    hits = store.similarity_search("otter", k=3)
+    assert len(hits) == 3 and all(hit.metadata == metadata for hit in hits)
