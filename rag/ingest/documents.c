@@ -207,6 +207,9 @@ enum shoal_err documents_delete(struct gateway *g, struct strict_request r,
                                 const struct documents_request *request,
                                 const uint8_t op_id[OP_ID_LEN], uint64_t *deleted)
 {
+    struct query_context unmetered = *r.ctx; /* No quota refuses the blanks that free room. */
+    unmetered.meter = NULL;
+    r.ctx = &unmetered;
     struct documents_batch b = batch_for(g, r, request, op_id);
     const enum shoal_err rc = documents_prepare_delete(request, b.ctx->arena, &b.in);
     return rc == SHOAL_OK ? documents_remove(&b, deleted, r.why) : rc;

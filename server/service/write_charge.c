@@ -73,12 +73,10 @@ static enum shoal_err run(struct write_meter *meter, const struct collection *c,
 
 void write_charge_begin(struct write_charge *charge, struct call *call)
 {
-    const bool stores = (call->operation->flags & (OPERATION_READS | OPERATION_DELETES)) == 0 &&
-                        strcmp(call->operation->method, "DELETE") != 0;
     charge->meter.run = run;
     charge->call = call;
     atomic_init(&charge->paid, call->request_bytes);
     atomic_init(&charge->excused, 0);
     atomic_init(&charge->has_written, false);
-    call->ctx.meter = stores ? &charge->meter : NULL;
+    call->ctx.meter = (call->operation->flags & OPERATION_READS) == 0 ? &charge->meter : NULL;
 }

@@ -18,7 +18,7 @@ struct write_charge {
     atomic_bool has_written;
 };
 
-/* Gives the call this meter, unless its operation only reads or deletes. The caller takes it out of
+/* Gives the call this meter, unless its operation only reads. The caller takes it out of
  * call->ctx before it goes. */
 void write_charge_begin(struct write_charge *charge, struct call *call);
 

@@ -197,6 +197,21 @@ def test_originals_uploads_and_stores_count_and_a_full_tenant_deletes(site: Site
     assert client.ok("POST", f"{DOCUMENTS}/delete", {"documents": ["a.html"]})
 
 
+@pytest.mark.parametrize("route", ["documents", "points"])
+def test_a_full_tenant_deletes_a_document_in_parts(site: Site, route: str) -> None:
+    """Such a deletion is an upsert of a blank and a draft."""
+    site.create(route, limits="disk=stored_bytes:100000")
+    client = site.client(site.new_key(route))
+    client.put(id="a", text="The first part.", part=0)
+    client.put(id="a", text="The last part.", part=1, last=True, hash="whole")
+    site.operator.ok("PATCH", tenant_path(route), {"limits": "disk=stored_bytes:1"})
+    if route == "documents":
+        client.ok("POST", f"{DOCUMENTS}/delete", {"documents": ["a"]})
+    else:
+        client.ok("POST", "/collections/desk/points/delete?wait=true", {"filter": {}})
+    until(lambda: used(site, route) == 0, [site.server])
+
+
 def test_children_share_their_parents_quota_and_a_dry_run_counts(site: Site) -> None:
     site.create("group", limits="disk=stored_bytes:10000; try=stored_bytes:10,dry_run")
     statuses = []
