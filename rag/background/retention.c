@@ -387,18 +387,27 @@ static enum shoal_err make_room(struct call *call, enum retained_kind kind, stru
                    bytes_max);
 }
 
-static void put_owners(struct json_writer *w, const void *caller)
+struct further_tenants {
+    const struct caller *caller;
+    const struct retained *object;
+};
+
+/* The last owner is the point's tenant. The others are listed with the quoted ones, so that the
+ * object goes with each. */
+static void put_further_tenants(struct json_writer *w, const void *arg)
 {
-    const struct caller *c = caller;
-    if (c->owners_len == 1) {
-        json_put_string(w, c->owners[0]);
-        return;
+    const struct further_tenants *f = arg;
+    for (size_t i = 0; i + 1 < f->caller->owners_len; i++) {
+        json_put_str(w, owner_store_label(f->caller->owners[i]).text);
     }
-    json_begin_array(w);
-    for (size_t i = 0; i < c->owners_len; i++) {
-        json_put_string(w, c->owners[i]);
+    for (size_t i = 0; i < f->object->quoted_len; i++) {
+        json_put_string(w, f->object->quoted[i]);
     }
-    json_end_array(w);
+}
+
+static struct slice last_owner(const struct caller *c)
+{
+    return c->owners_len > 0 ? c->owners[c->owners_len - 1] : SLICE_LIT("");
 }
 
 static enum shoal_err check_owners(struct call *call)
@@ -421,9 +430,8 @@ static enum shoal_err write_object(struct call *call, enum retained_kind kind,
     const struct caller *c = call->caller;
     SCOPED(storage_hold_release) struct storage_hold hold = { .is_written = true };
     if (kind == RETAINED_FILE && c->owners_len > 0) {
-        TRY(storage_quotas_admit(call->service->storage, c->owners[c->owners_len - 1],
-                                 payload.len + content.len, call->ctx.deadline_ns, &hold,
-                                 &call->why));
+        TRY(storage_quotas_admit(call->service->storage, last_owner(c), payload.len + content.len,
+                                 call->ctx.deadline_ns, &hold, &call->why));
     }
     TRY(change(call, object, OP_UPSERT, payload));
     if (check_owners(call) == SHOAL_OK) {
@@ -453,13 +461,14 @@ enum shoal_err retention_put(struct call *call, enum retained_kind kind, struct 
     (void)point_of(object->id, &object->point);
     TRY(make_room(call, kind, object));
     err_clear(&call->why);
+    const struct further_tenants further = { call->caller, object };
     struct slice payload;
     TRY(JSON_BUILD_IN(
         call->arena, &payload, KV("id", object->id), KV("list", list),
         KV("expires_at", object->expires_s), KV("bytes", object->bytes),
         KV("blocks", slice_decimal(blocks_of(object->bytes), digits)),
-        KV_IF(call->caller->owners_len > 0, KV_BY(TENANT_MEMBER, put_owners, call->caller)),
-        KV_IF(object->quoted.len > 0, KV_RAW(QUOTED_TENANTS_MEMBER, object->quoted)),
+        KV_IF(call->caller->owners_len > 0, KV(TENANT_MEMBER, last_owner(call->caller))),
+        KV_ARRAY(QUOTED_TENANTS_MEMBER, KV_BY(NULL, put_further_tenants, &further)),
         KV_IF(kind == RETAINED_FILE, KV(UPLOAD_MEMBER, object->purpose)),
         KV_IF(kind == RETAINED_FILE, KV(PAYLOAD_DOCUMENT, object->document)),
         KV_BY(NULL, put_links, links)));

@@ -5,7 +5,7 @@
  * replicas, backups and the erasure of a tenant need no code of their own.
  *
  *     payload: {"id", "list" (a digest of its kind and owner), "expires_at", "bytes", "blocks",
- *               "tenant"? (the caller's owners: one name or a list), "quoted_tenants"?, "purpose"?,
+ *               "tenant"? (an owner), "quoted_tenants" (all others with which it goes), "purpose"?,
  *               "document"?, and a link for each collection with its text}
  *
  * These collections have `has_readers` from the start. One of such a name without it is somebody
@@ -60,7 +60,9 @@ struct retained {
     uint64_t created_s, expires_s, bytes;
     struct slice purpose;  /* of a file */
     struct slice document; /* A file has this id in vector stores: its own, "/" and its name. */
-    struct slice quoted;   /* A response has read documents of these tenants: a JSON array. */
+    /* A response has read documents of these tenants, as owner_store_label names them. */
+    struct slice *quoted;
+    size_t quoted_len;
     /* The functions below set these. */
     struct json_value payload;
     const struct collection *collection;

@@ -1,5 +1,6 @@
 #include "rag/front/openai/stored_responses.h"
 
+#include "base/array.h"
 #include "base/json/json_codec.h"
 #include "base/json/json_literal.h"
 #include "base/json/json_members.h"
@@ -254,29 +255,32 @@ void response_sources_put(struct json_writer *w, const void *sources)
     }
 }
 
-/* Leaves *out empty if no document or vector store that was read has a tenant. */
-static enum shoal_err list_tenants(const struct response_sources *s, struct arena *arena,
-                                   struct slice *out)
+static enum shoal_err add_quoted(struct retained *object, struct slice label, size_t *cap,
+                                 struct arena *arena)
 {
-    SCOPED(buf_release) struct buf text = buf_make(arena->max);
-    struct json_writer w;
-    struct slice last = SLICE_LIT("");
-    json_writer_init(&w, &text);
-    json_begin_array(&w);
+    if (label.len == 0 ||
+        (object->quoted_len > 0 && slice_equal(label, object->quoted[object->quoted_len - 1]))) {
+        return SHOAL_OK;
+    }
+    const struct slice kept = slice_make(arena_strndup(arena, label.data, label.len), label.len);
+    TRY_ALLOC(kept.data);
+    return ARRAY_PUSH(arena, object->quoted, object->quoted_len, cap, kept);
+}
+
+/* Lists the tenants of the documents and vector stores that were read. */
+static enum shoal_err list_tenants(const struct response_sources *s, struct arena *arena,
+                                   struct retained *object)
+{
+    size_t cap = 0;
     for (const struct response_source *d = s->documents; d != NULL; d = d->next) {
-        if (d->tenant.len > 0 && !slice_equal(d->tenant, last)) {
-            last = d->tenant;
-            json_put_str(&w, owner_store_label(last).text);
+        if (d->tenant.len > 0) {
+            TRY(add_quoted(object, slice_from_str(owner_store_label(d->tenant).text), &cap, arena));
         }
     }
     for (const struct retained_link *c = s->collections; c != NULL; c = c->next) {
-        if (owner_label_in(c->target.data).len > 0) {
-            last = owner_label_in(c->target.data);
-            json_put_string(&w, last);
-        }
+        TRY(add_quoted(object, owner_label_in(c->target.data), &cap, arena));
     }
-    json_end_array(&w);
-    return last.len > 0 ? buf_keep(&text, arena, out) : SHOAL_OK;
+    return SHOAL_OK;
 }
 
 enum shoal_err stored_responses_put(struct call *call, struct slice id,
@@ -290,7 +294,7 @@ enum shoal_err stored_responses_put(struct call *call, struct slice id,
     if (now_ns < retention->paused_until_ns) {
         return err_set(&call->why, SHOAL_EUNAVAILABLE, "the nodes do not answer");
     }
-    TRY(list_tenants(sources, call->arena, &object.quoted));
+    TRY(list_tenants(sources, call->arena, &object));
     call->ctx.deadline_ns = now_ns + PUT_TIMEOUT_NS;
     const enum shoal_err rc = retention_put(call, RETAINED_RESPONSE, &object, json,
                                             sources->collections);
