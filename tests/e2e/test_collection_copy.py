@@ -256,7 +256,7 @@ def test_writes_wait_for_the_copy_at_every_gateway(cluster):
         copying.result()
         deleting.result()
     assert [p["payload"] for p in a.ok("POST", f"{path}/scroll", {})["points"]] == [
-        {"is_later": True}]
+        {"is_later": True, "_readers": ["user:ada"]}]
 
 
 def test_no_read_sees_half_a_copy(cluster):

@@ -143,7 +143,8 @@ def test_kills_lose_nothing_and_leave_nothing(tmp_path: Path, provider: Embedder
 
     with unpack(tmp_path, provider) as server:
         for _ in range(rounds(4, 30)):
-            until(lambda before=ids(): ids() != before or is_done(server, "kb"), [server])
+            at_start = ids()
+            until(lambda before=at_start: ids() != before or is_done(server, "kb"), [server])
             server.kill()
             server.start()
         until(lambda: is_done(server, "kb"), [server])
