@@ -8,6 +8,7 @@
 #include "query/query.h"
 #include "query/query_read.h"
 #include "query/readers.h"
+#include "query/readers_change.h"
 #include "query/write_meter.h"
 #include "shard/filter/filter.h"
 #include "wire/frame.h"
@@ -532,6 +533,16 @@ static enum shoal_err write_owned(const struct collection *c, const struct query
                : rc;
 }
 
+static enum shoal_err write_and_tell(const struct collection *c, const struct query_context *ctx,
+                                     const struct op *op, bool sets_list, struct write_terms terms,
+                                     struct query_written *out, struct errbuf *why)
+{
+    SCOPED(readers_change_release) struct readers_change change = { .len = 0 };
+    TRY(readers_change_begin(&change, c, ctx, op, sets_list, why));
+    TRY(write_owned(c, ctx, op, terms, out, why));
+    return readers_change_end(&change, c, ctx, why);
+}
+
 /* A change of readers holds from the next request, so it is applied before it is acknowledged. */
 static enum shoal_err write_with_readers(const struct collection *c,
                                          const struct query_context *ctx, struct op op,
@@ -546,7 +557,7 @@ static enum shoal_err write_with_readers(const struct collection *c,
         rc = c->source.enable_readers(c->source.arg, c->name, readers.joint, why);
     }
     terms.until = readers.some ? SHARD_VISIBLE : terms.until;
-    return rc == SHOAL_OK ? write_owned(c, ctx, &op, terms, out, why) : rc;
+    return rc == SHOAL_OK ? write_and_tell(c, ctx, &op, readers.some, terms, out, why) : rc;
 }
 
 struct admitted_write {

@@ -114,7 +114,7 @@ static const struct json_key erase_keys[] = {
 };
 
 /* The whole product's route, without documents, gives a receipt for deleted points. */
-static enum shoal_err erase_points(struct call *call, const void *request, void *reply)
+static enum shoal_err erase_deleted(struct call *call, const void *request, void *reply)
 {
     const struct slice name = slice_from_str(call->part->name);
     TRY(((const struct erase_request *)request)->len > 0
@@ -129,7 +129,7 @@ static const struct handler erase_handler = {
                                           .manner = JSON_OF_SETTINGS },
     .reply = &documents_erased_type,
     .in_collection = true,
-    .run = erase_points,
+    .run = erase_deleted,
     .example = "{\"documents\": []}",
 };
 static const struct operation erase_rows[] = {

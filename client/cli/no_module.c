@@ -29,6 +29,9 @@ static int run_erase(struct cli *cli)
     if (cli->words_len > 1) {
         return cli_lack("documents");
     }
+    if (config_is_set(cli->options, "points")) {
+        return erasure_of_points(cli);
+    }
     if (has_tenant == (cli->words_len == 1)) {
         return cli_usage("erase NAME, or shoal erase --tenant TENANT");
     }
@@ -40,7 +43,8 @@ static int run_erase(struct cli *cli)
 const struct cli_command cli_erase_command = {
     .name = "erase",
     .run = run_erase,
-    .forms = { (const struct cli_form[]){ { ERASURE_AGAIN_FORM }, { ERASURE_FORM }, { 0 } } },
+    .forms = { (const struct cli_form[]){
+        { ERASURE_POINTS_FORM }, { ERASURE_AGAIN_FORM }, { ERASURE_FORM }, { 0 } } },
     .timeout_ms = ERASURE_TIMEOUT_MS,
     .name_at = 1,
 };

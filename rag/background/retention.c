@@ -15,6 +15,7 @@
 #include "server/documents/payload.h"
 #include "server/gateway/gateway_config.h"
 #include "server/limits/storage_quota.h"
+#include "server/service/admin/point_erasure.h"
 #include "server/service/request.h"
 #include "server/service/service.h"
 #include "shard/filter/filter_term.h"
@@ -492,6 +493,7 @@ enum shoal_err retention_forget(struct call *call, struct slice internal,
     TRY(hold(call, internal, &c));
     TRY(filter_build(WHERE_NONE(WHERE_EMPTY(link), WHERE_NOT_IN(PAYLOAD_DOCUMENT, ids, len)),
                      call->arena, &op.filter));
+    TRY(erasure_log_matching(call, c, op.filter));
     return apply(call, c, &op);
 }
 

@@ -115,28 +115,19 @@ static enum shoal_err read_head(struct call *call, struct slice id, struct docum
 
 /* --- marking ---------------------------------------------------------------------------------- */
 
-struct marking {
-    struct slice patch;
-    bool erases;
-};
-
 /* SHOAL_EEXISTS: nothing changes. */
 static enum shoal_err add_marks(void *arg, struct collection_settings *s, struct arena *arena,
                                 struct errbuf *why)
 {
-    const struct marking *m = arg;
+    const struct slice *patch = arg;
     const struct access_settings before = s->access;
-    const enum shoal_err rc = settings_access_patch(&s->access.marks, m->patch, arena);
-    s->access.has_erased = before.has_erased || m->erases;
+    const enum shoal_err rc = settings_access_patch(&s->access.marks, *patch, arena);
     if (rc == SHOAL_ETOOBIG ||
         (s->access.marks.len > MARKS_BYTES_MAX && s->access.marks.len > before.marks.len)) {
         return err_set(why, SHOAL_ETOOBIG, "the collection has %u KiB of such marks already",
                        MARKS_BYTES_MAX >> 10);
     }
-    return rc == SHOAL_OK && slice_equal(s->access.marks, before.marks) &&
-                   s->access.has_erased == before.has_erased
-               ? SHOAL_EEXISTS
-               : rc;
+    return rc == SHOAL_OK && slice_equal(s->access.marks, before.marks) ? SHOAL_EEXISTS : rc;
 }
 
 /* Returns the name of a source of the documents in *source, which stays NULL if they have none. */
@@ -167,12 +158,12 @@ static enum shoal_err mark(struct call *call, const struct documents_request *re
                            struct slice value, bool erases)
 {
     const uint64_t soon_ns = clock_mono_ns(call->ctx.clock) + CATALOG_WAIT_NS;
-    struct marking m = { .erases = erases };
+    struct slice patch;
     const char *source = NULL;
-    enum shoal_err rc = print_marks(call, request, value, &m.patch, &source);
-    if (rc == SHOAL_OK && (source != NULL || erases)) {
+    enum shoal_err rc = print_marks(call, request, value, &patch, &source);
+    if (rc == SHOAL_OK && source != NULL) {
         rc = gateway_change_collection(
-            call->gateway, slice_from_str(call_strict(call).collection->name), add_marks, &m,
+            call->gateway, slice_from_str(call_strict(call).collection->name), add_marks, &patch,
             soon_ns < call->ctx.deadline_ns ? soon_ns : call->ctx.deadline_ns, &call->why);
     }
     const struct errbuf why = call->why;
@@ -184,7 +175,7 @@ static enum shoal_err mark(struct call *call, const struct documents_request *re
                    : SHOAL_OK;
     }
     if (source == NULL) {
-        return call_warn(call, "a restore may not name these documents: %s", err_why(&why, rc));
+        return err_set(&call->why, rc, "%s", err_why(&why, rc));
     }
     return call_warn(call, "the source `%s` %s: %s", source,
                      erases ? "will bring the documents back unless their files are deleted"

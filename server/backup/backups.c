@@ -8,6 +8,7 @@
 #include "server/backup/store_sharing.h"
 #include "server/backup/waker.h"
 #include "server/catalog/refusals.h"
+#include "server/snapshot/snapshots_obey.h"
 
 /* A store has so long to show its lists. That is enough for all tries of a request to S3. */
 #define READ_NS (15 * NS_PER_S)
@@ -316,6 +317,7 @@ enum shoal_err backups_new(const struct backups_config *config, struct backups *
     for (size_t i = 0; i < b->targets.len; i++) {
         TRY(start_site(&b->sites[i], why));
     }
+    TRY(backups__start_telling(b, why));
     *out = TAKE(b);
     return SHOAL_OK;
 }
@@ -327,7 +329,7 @@ const char *backups_lock_name(const struct backups *b, size_t store)
 
 bool backups_are_busy(struct backups *b)
 {
-    bool is_busy = waker_is_busy(b->waker);
+    bool is_busy = waker_is_busy(b->waker) || job_is_busy(&b->teller);
     for (size_t i = 0; i < b->targets.len; i++) {
         struct backup_site *site = &b->sites[i];
         is_busy = is_busy || job_is_busy(&site->schedule) || job_is_busy(&site->scrub) ||
@@ -338,6 +340,7 @@ bool backups_are_busy(struct backups *b)
 
 void backups_stop(struct backups *b)
 {
+    backups__finish_telling(b);
     backup_targets_stop(&b->targets);
     for (size_t i = 0; i < b->targets.len; i++) {
         job_cancel(&b->sites[i].schedule);
@@ -352,6 +355,8 @@ void backups_free(struct backups *b)
         return;
     }
     backups_stop(b);
+    job_stop(&b->teller);
+    snapshots_set_stores(b->config.snapshots, NULL, NULL);
     for (size_t i = 0; i < b->targets.len; i++) {
         job_stop(&b->sites[i].schedule);
         job_stop(&b->sites[i].watch);

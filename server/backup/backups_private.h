@@ -4,6 +4,7 @@
  *     backups_schedule.c   the job that makes them when they are due
  *     backups_status.c     the job that watches a store, and what it tells
  *     backups_verify.c     scrubbing a store: beside a backup, as a job, and when asked
+ *     backups_protections.c  the job that tells the stores what restores must obey
  *     backups_restore.c    restoring from one (restore_plan.h) */
 #ifndef SHOAL_SERVER_BACKUPS_PRIVATE_H
 #define SHOAL_SERVER_BACKUPS_PRIVATE_H
@@ -34,6 +35,8 @@ struct backup_site {
     struct job watch;
     struct job scrub;
     struct store_watch watched;
+    _Atomic uint64_t told_mark; /* of the log of protections, as the store has it */
+    _Atomic uint64_t retell_ms; /* when that is checked again */
     struct metric_counter *failures;
     struct metric_counter *repairs;
     /* Guarded by the mutex of the backups; this is what the index said when it was last read. */
@@ -56,6 +59,7 @@ struct backups {
     struct backup_targets targets;
     struct backup_site sites[BACKUP_STORES_MAX]; /* one for each target */
     struct waker *waker;
+    struct job teller;
     uint64_t started_s; /* since 1970 */
     struct mutex mutex;
 };
@@ -128,6 +132,11 @@ SHOAL_MUST_CHECK enum shoal_err backups__record_checks(struct backups_work *work
 SHOAL_MUST_CHECK enum shoal_err backups__record_for_repair(struct backups_work *work);
 /* If the work has met damage, this assesses it, and records it for repair. */
 SHOAL_MUST_CHECK enum shoal_err backups__record_findings(struct backups_work *work);
+
+/* backups_protections.c: */
+SHOAL_MUST_CHECK enum shoal_err backups__start_telling(struct backups *b, struct errbuf *why);
+/* Gives the job a moment for the last changes, and cancels it. */
+void backups__finish_telling(struct backups *b);
 
 /* backups_status.c: */
 enum shoal_err backups__run_watch(void *arg, struct errbuf *why);

@@ -1,10 +1,13 @@
 /* A restore brings collections first, and aliases and tenants after them, so that no client is let
  * in before its data is there. A restore that failed half-way can be repeated. */
 #include "base/log.h"
+#include "base/order.h"
 #include "server/backup/backup_catalog.h"
 #include "server/backup/backup_quotas.h"
 #include "server/backup/catalog_restore.h"
 #include "server/backup/restore_plan.h"
+#include "server/directory/protection_log.h"
+#include "server/snapshot/snapshots_obey.h"
 
 #include <string.h>
 
@@ -150,11 +153,25 @@ static enum shoal_err restore_aliases(const struct restore_plan *plan,
     return SHOAL_OK;
 }
 
+/* Returns a time at which the backup had not yet read its tenants. The index has only the second of
+ * its beginning, so a collection that was saved in that second tells more. */
+static uint64_t saved_us(const struct restore_source *r)
+{
+    const struct backup *b = r->backup;
+    uint64_t ms = b->created_s * 1000;
+    for (const struct backup_collection *c = b->collections;
+         c < b->collections + b->collections_len; c++) {
+        ms = c->saved_ms / 1000 == b->created_s ? max_u64(ms, c->saved_ms) : ms;
+    }
+    return max_u64(ms * 1000, protection_log_latest(r->saved));
+}
+
 static enum shoal_err restore_catalog(struct restore_plan *plan, struct errbuf *why)
 {
     const struct restore_request *request = plan->request;
     struct restore_source *tenants = find_tenants(plan);
     struct catalog_restore catalog = { .directory = plan->backups->config.directory,
+                                       .protections = &plan->protections,
                                        .deadline_ns = request->deadline_ns,
                                        .report = plan->report,
                                        .arena = plan->arena };
@@ -163,6 +180,7 @@ static enum shoal_err restore_catalog(struct restore_plan *plan, struct errbuf *
         return rc;
     }
     catalog.saved = tenants->saved;
+    catalog.saved_us = saved_us(tenants);
     if (tenants->backup->cluster == tenants->work.owner.cluster && !request->tenants_only) {
         catalog_restore_note_deleted(&catalog);
     }
@@ -268,10 +286,23 @@ static enum shoal_err refuse_empty(const struct restore_plan *plan, struct errbu
                    reason[0] == '\0' ? "" : ": ", reason);
 }
 
+/* Each collection reads them again when its turn comes. These are for the catalog. */
+static enum shoal_err read_protections(struct restore_plan *plan, struct errbuf *why)
+{
+    const struct restore_source *tenants = find_tenants(plan);
+    TRY(directory_confirm(plan->backups->config.directory, plan->request->deadline_ns, why));
+    TRY(snapshots_read_protections(plan->backups->config.snapshots,
+                                   tenants == NULL ? 0 : tenants->backup->cluster,
+                                   &plan->protections, NULL, plan->request->deadline_ns, why));
+    protections_index(&plan->protections, 0);
+    return SHOAL_OK;
+}
+
 static enum shoal_err restore(struct restore_plan *plan, struct errbuf *why)
 {
     struct errbuf unread = { 0 };
     const enum shoal_err failure = open_sources(plan, &unread);
+    TRY(plan->sources_len > 0 ? read_protections(plan, why) : SHOAL_OK);
     TRY(restore_plan_choose(plan));
     if (plan->items_len == 0 &&
         (plan->request->collection.len > 0 || plan->report->backup[0] == '\0')) {
@@ -284,6 +315,7 @@ static enum shoal_err restore(struct restore_plan *plan, struct errbuf *why)
                        "only the %zu collections of the other stores are restored: %s",
                        plan->report->collections_len, unread.text);
     }
+    TRY(read_protections(plan, why)); /* The collections may have taken hours. */
     const enum shoal_err rc = restore_catalog(plan, why);
     if (rc != SHOAL_OK) {
         return plan->request->tenants_only
@@ -300,11 +332,16 @@ static enum shoal_err restore(struct restore_plan *plan, struct errbuf *why)
 enum shoal_err backups_restore(struct backups *b, const struct restore_request *request,
                                struct arena *arena, struct backup_report *out, struct errbuf *why)
 {
-    struct restore_plan plan = { .backups = b, .request = request, .arena = arena, .report = out };
+    struct restore_plan plan = { .backups = b,
+                                 .request = request,
+                                 .arena = arena,
+                                 .report = out,
+                                 .protections = protections_make() };
     memset(out, 0, sizeof(*out));
     out->backup = "";
     const enum shoal_err rc = restore(&plan, why);
     bool may_be_repaired = false;
+    protections_release(&plan.protections);
     for (size_t i = 0; i < plan.sources_len; i++) {
         may_be_repaired |= plan.sources[i].work.checks.wants_repair;
         close_source(&plan.sources[i]);

@@ -1,15 +1,23 @@
 #include "server/backup/catalog_restore.h"
 
+#include "base/json/json_body.h"
 #include "base/json/json_literal.h"
 #include "base/log.h"
+#include "base/order.h"
 #include "server/catalog/catalog_aliases.h"
 #include "server/catalog/catalog_command.h"
 #include "server/catalog/catalog_records.h"
+#include "server/catalog/erased_tenants.h"
+#include "server/catalog/settings_access.h"
 #include "server/catalog/source_records.h"
+#include "server/directory/protection_log.h"
 #include "server/directory/record_change.h"
 #include "server/directory/tenant_change.h"
+#include "server/directory/vitals.h"
 #include "server/documents/layout.h"
+#include "server/gateway/gateway_seal.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 /* So many aliases fit one command, whatever their names are. */
@@ -76,6 +84,78 @@ enum shoal_err catalog_restore_aliases(const struct catalog_restore *r, struct s
     return rc == SHOAL_OK ? rc : err_prefix(why, rc, "aliases");
 }
 
+/* --- what has happened since ------------------------------------------------------------------ */
+
+/* Returns NULL unless the entry is later than the backup. */
+static const struct protection *find_later(const struct catalog_restore *r, uint64_t scope,
+                                           struct slice name)
+{
+    const struct protection *e = protections_find(r->protections, scope, protection_key(0, name));
+    return e != NULL && e->time_us > r->saved_us ? e : NULL;
+}
+
+static const struct protection *find_erasure(const struct catalog_restore *r, struct slice tenant)
+{
+    return find_later(r, protection_scope(PROTECT_TENANTS, SLICE_LIT("")), tenant);
+}
+
+static bool is_of_erased_tenant(const struct catalog_restore *r,
+                                const struct catalog_record *source)
+{
+    const struct tenant_text tenant = source_tenant(source);
+    return find_erasure(r, slice_from_str(tenant.text)) != NULL;
+}
+
+/* Returns the second at which a key or a secret ends, or UINT64_MAX. */
+static uint64_t logged_end_s(const struct catalog_restore *r, uint64_t within, const char *name)
+{
+    const struct protection *e = protections_find(r->protections,
+                                                  protection_scope(PROTECT_KEYS, SLICE_LIT("")),
+                                                  protection_key(within, slice_from_str(name)));
+    return e == NULL ? UINT64_MAX : strtoull(e->value.data, NULL, 10);
+}
+
+/* Writes the rules of an entry of query/access_rules.h as a source's record has them. */
+static void put_rules(struct json_writer *w, const void *entry)
+{
+    struct json_value patterns = *(const struct json_value *)entry;
+    struct json_value lists = patterns;
+    struct json_value pattern;
+    struct json_value list;
+    const bool has_both = json_get(patterns, "patterns", &patterns) &&
+                          json_get(lists, "readers", &lists);
+    json_begin_array(w);
+    for (struct json_iter p = json_iter(patterns), l = json_iter(lists);
+         has_both && json_next(&p, NULL, &pattern) && json_next(&l, NULL, &list);) {
+        JSON_PUT(w, KV("path", pattern), KV("readers", list));
+    }
+    json_end_array(w);
+}
+
+/* A source gives its rules to its collection, so it comes back with the latest ones. */
+static enum shoal_err update_rules(const struct catalog_restore *r,
+                                   const struct catalog_record *source, struct slice *value)
+{
+    SCOPED(json_free) struct json_doc *doc = NULL;
+    char name[RECORD_NAME_MAX + 1 + sizeof(struct tenant_text)];
+    const size_t collection_len = strcspn(source->name, "/");
+    const char *own = source->name + collection_len + (source->name[collection_len] != '\0');
+    const struct tenant_text tenant = source_tenant(source);
+    struct json_value entry;
+    struct slice patch;
+    (void)snprintf(name, sizeof(name), "%s%s%s", own, tenant.text[0] != '\0' ? "/" : "",
+                   tenant.text);
+    const struct protection *e = find_later(
+        r, protection_scope(PROTECT_RULES, slice_make(source->name, collection_len)),
+        slice_from_str(name));
+    TRY(json_parse(e == NULL ? SLICE_LIT("{}") : e->value, &doc, NULL));
+    if (!json_get(json_root(doc), name, &entry) || json_kind(entry) != JSON_OBJECT) {
+        return SHOAL_OK;
+    }
+    TRY(JSON_BUILD_IN(r->arena, &patch, KV_BY("readers", put_rules, &entry)));
+    return settings_access_patch(value, patch, r->arena);
+}
+
 /* --- records ---------------------------------------------------------------------------------- */
 
 void catalog_restore_note_deleted(const struct catalog_restore *r)
@@ -86,7 +166,8 @@ void catalog_restore_note_deleted(const struct catalog_restore *r)
     for (size_t i = 0; i < r->saved->tenants_len; i++) {
         const struct slice name = slice_from_str(r->saved->tenants[i]->name);
         const struct catalog_record *now = catalog_records_find(m, TENANT_TOMBSTONE_KIND, name);
-        if (now != NULL && now->revision > r->saved->tenants[i]->revision) {
+        if (now != NULL && now->revision > r->saved->tenants[i]->revision &&
+            find_erasure(r, name) == NULL) {
             name_list_add(catalog_tenants_find(m, name) != NULL ? &taken_names : &free_names,
                           name.data);
         }
@@ -103,25 +184,33 @@ void catalog_restore_note_deleted(const struct catalog_restore *r)
         &free_names);
 }
 
+/* A cluster with a log of its own needs no pages of an older one: the store has their entries. */
+static bool is_log_at_hand(const struct catalog_map *m, const struct catalog_record *saved)
+{
+    return strcmp(saved->kind, PROTECTION_PAGE_KIND) == 0 && protection_log_mark(m) != 0;
+}
+
 enum shoal_err catalog_restore_records(const struct catalog_restore *r, struct errbuf *why)
 {
     struct name_list kept = { .count = 0 };
-    struct name_list ruled = { .count = 0 };
     struct catalog_map *m = directory_map(r->directory);
     enum shoal_err rc = SHOAL_OK;
     for (size_t i = 0; i < r->saved->records_len && rc == SHOAL_OK; i++) {
         const struct catalog_record *saved = r->saved->records[i];
         const struct slice name = slice_from_str(saved->name);
         const struct catalog_record *now = catalog_records_find(m, saved->kind, name);
-        if (strcmp(saved->kind, SOURCE_STATUS_KIND) == 0 ||
+        const bool is_source = strcmp(saved->kind, SOURCE_KIND) == 0;
+        struct slice value = saved->value;
+        if (strcmp(saved->kind, SOURCE_STATUS_KIND) == 0 || strcmp(saved->kind, SEAL_KIND) == 0 ||
+            is_log_at_hand(m, saved) || (is_source && is_of_erased_tenant(r, saved)) ||
             strcmp(saved->kind, DOCUMENTS_MIGRATED_KIND) == 0) {
             continue;
         }
         if (now == NULL) {
-            rc = record_put(r->directory, saved->kind, name, saved->value, 0, r->deadline_ns, why);
-            if (strcmp(saved->kind, SOURCE_KIND) == 0 && source_has_rules(saved)) {
-                name_list_add(&ruled, saved->name);
-            }
+            rc = is_source ? update_rules(r, saved, &value) : SHOAL_OK;
+            rc = rc != SHOAL_OK
+                     ? rc
+                     : record_put(r->directory, saved->kind, name, value, 0, r->deadline_ns, why);
         } else if (!slice_equal(now->value, saved->value)) {
             name_list_add(&kept, saved->name);
         }
@@ -131,21 +220,57 @@ enum shoal_err catalog_restore_records(const struct catalog_restore *r, struct e
     }
     catalog_map_unref(m);
     backup_report_names(r->report, "these have other settings here, and keep them", &kept);
-    backup_report_names(r->report, "these sources are back, and their rules of that time hold",
-                        &ruled);
     return rc;
 }
 
 /* --- tenants ---------------------------------------------------------------------------------- */
 
-/* Returns a saved key as it is last known, which may be rotated, or NULL if it was revoked. */
-static const struct access_key *last_known(const struct catalog_restore *r,
-                                           const struct catalog_tenant *t, size_t key)
+/* Gives a saved key as it is last known, with each secret ending when a rotation has said.
+ * SHOAL_ENOTFOUND: it was revoked, or its secret has ended. SHOAL_ENOMEM. */
+static enum shoal_err last_known(const struct catalog_restore *r, const struct catalog_tenant *t,
+                                 size_t key, struct access_key *out)
 {
-    const struct catalog_tenant *later =
-        r->later == NULL ? NULL : catalog_tenants_find(r->later, slice_from_str(t->name));
-    return later == NULL ? &t->keys[key]
-                         : catalog_tenant_key(later, slice_from_str(t->keys[key].id));
+    const struct slice name = slice_from_str(t->name);
+    const struct catalog_tenant *later = r->later == NULL ? NULL
+                                                          : catalog_tenants_find(r->later, name);
+    const struct access_key *k = later == NULL
+                                     ? &t->keys[key]
+                                     : catalog_tenant_key(later, slice_from_str(t->keys[key].id));
+    if (k == NULL) {
+        return SHOAL_ENOTFOUND;
+    }
+    const uint64_t end_s = min_u64(logged_end_s(r, protection_key(0, name), k->id),
+                                   logged_end_s(r, 0, k->sum));
+    if (end_s <= directory_time_s(r->directory, TIME_TO_STAMP)) {
+        return SHOAL_ENOTFOUND;
+    }
+    *out = *k;
+    out->expires_s = end_s != UINT64_MAX && (k->expires_s == 0 || end_s < k->expires_s)
+                         ? end_s
+                         : k->expires_s;
+    out->former_until_s = min_u64(k->former_until_s, logged_end_s(r, 0, k->former));
+    TRY_ALLOC(out->earlier = arena_array(r->arena, k->earlier_len + 1, sizeof(*out->earlier)));
+    for (size_t i = 0; i < k->earlier_len; i++) {
+        out->earlier[i] = k->earlier[i];
+        out->earlier[i].until_s = min_u64(k->earlier[i].until_s,
+                                          logged_end_s(r, 0, k->earlier[i].sum));
+    }
+    return SHOAL_OK;
+}
+
+/* The tokens of an erased tenant stay invalid also in a cluster that has never had it. */
+static enum shoal_err keep_erased(const struct catalog_restore *r, const struct catalog_map *m,
+                                  struct slice name, const struct protection *erasure,
+                                  struct errbuf *why)
+{
+    SCOPED(buf_release) struct buf text = buf_make(RECORD_VALUE_MAX);
+    if (catalog_records_find(m, ERASED_TENANT_KIND, name) != NULL) {
+        return SHOAL_OK;
+    }
+    erased_tenant_print(&text, erasure->time_us / 1000);
+    TRY(text.failed);
+    return record_put(r->directory, ERASED_TENANT_KIND, name, buf_slice(&text), RECORD_ANY,
+                      r->deadline_ns, why);
 }
 
 static enum shoal_err report_key(const struct catalog_restore *r, const char *tenant,
@@ -161,6 +286,24 @@ static enum shoal_err report_key(const struct catalog_restore *r, const char *te
     return SHOAL_OK;
 }
 
+/* Adds the saved keys that still hold and that `t` lacks, and counts them. */
+static enum shoal_err add_keys(const struct catalog_restore *r, const struct catalog_tenant *saved,
+                               struct catalog_tenant *t, const char *ids[ACCESS_KEYS_MAX],
+                               size_t *added)
+{
+    *added = 0;
+    for (size_t i = 0; i < saved->keys_len && t->keys_len < ACCESS_KEYS_MAX; i++) {
+        struct access_key key;
+        const enum shoal_err rc = last_known(r, saved, i, &key);
+        TRY(rc == SHOAL_ENOTFOUND ? SHOAL_OK : rc);
+        if (rc == SHOAL_OK && catalog_tenant_key(t, slice_from_str(key.id)) == NULL) {
+            t->keys[t->keys_len++] = key;
+            ids[(*added)++] = saved->keys[i].id;
+        }
+    }
+    return SHOAL_OK;
+}
+
 static enum shoal_err make_tenant(const struct catalog_restore *r, const struct catalog_tenant *t,
                                   struct errbuf *why)
 {
@@ -173,21 +316,17 @@ static enum shoal_err make_tenant(const struct catalog_restore *r, const struct 
                                    .zones = t->zones,
                                    .weight = t->weight,
                                    .keys = keys };
-    for (size_t i = 0; i < t->keys_len; i++) {
-        const struct access_key *key = last_known(r, t, i);
-        if (key != NULL) {
-            keys[made.keys_len++] = *key;
-        }
-    }
+    const char *ids[ACCESS_KEYS_MAX];
+    size_t added = 0;
+    TRY(add_keys(r, t, &made, ids, &added));
     buf_init(&command, CATALOG_COMMAND_MAX);
     (void)catalog_command_tenant(&command, &made);
-    enum shoal_err rc = directory_propose_printed(r->directory, &command, r->deadline_ns, &value,
-                                                  why);
-    r->report->tenants += rc == SHOAL_OK;
-    for (size_t i = 0; i < made.keys_len && rc == SHOAL_OK; i++) {
-        rc = report_key(r, t->name, keys[i].id);
+    TRY(directory_propose_printed(r->directory, &command, r->deadline_ns, &value, why));
+    r->report->tenants++;
+    for (size_t i = 0; i < added; i++) {
+        TRY(report_key(r, t->name, ids[i]));
     }
-    return rc;
+    return SHOAL_OK;
 }
 
 enum shoal_err catalog_restore_tenants(const struct catalog_restore *r, struct errbuf *why)
@@ -195,6 +334,7 @@ enum shoal_err catalog_restore_tenants(const struct catalog_restore *r, struct e
     struct name_list made = { .count = 0 };
     struct name_list kept = { .count = 0 };
     struct name_list refused = { .count = 0 };
+    struct name_list erased = { .count = 0 };
     size_t keys = 0;
     for (size_t i = 0; i < r->saved->tenants_len; i++) {
         keys += r->saved->tenants[i]->keys_len;
@@ -207,6 +347,12 @@ enum shoal_err catalog_restore_tenants(const struct catalog_restore *r, struct e
     for (size_t i = 0; i < 2 * len && rc == SHOAL_OK; i++) {
         const struct catalog_tenant *t = r->saved->tenants[i < len ? i : i - len];
         if ((t->parent[0] == '\0') != (i < len)) {
+            continue;
+        }
+        const struct protection *erasure = find_erasure(r, slice_from_str(t->name));
+        if (erasure != NULL) {
+            name_list_add(&erased, t->name);
+            rc = keep_erased(r, m, slice_from_str(t->name), erasure, why);
             continue;
         }
         rc = catalog_tenants_find(m, slice_from_str(t->name)) != NULL ? SHOAL_EEXISTS
@@ -223,6 +369,8 @@ enum shoal_err catalog_restore_tenants(const struct catalog_restore *r, struct e
     }
     catalog_map_unref(m);
     backup_report_names(r->report, "these tenants were restored, and their keys work", &made);
+    backup_report_names(r->report, "these tenants were erased after the backup, and stay so",
+                        &erased);
     backup_report_names(r->report, "these tenants were here already, and keep their limits", &kept);
     backup_report_names(r->report,
                         "these tenants were not restored, as their parents have a parent here",
@@ -244,15 +392,7 @@ static enum shoal_err merge_keys(void *arg, struct catalog_tenant *t, struct err
 {
     struct key_merge *merge = arg;
     (void)why;
-    merge->added = 0;
-    for (size_t i = 0; i < merge->saved->keys_len && t->keys_len < ACCESS_KEYS_MAX; i++) {
-        const struct access_key *key = last_known(merge->r, merge->saved, i);
-        if (key != NULL && catalog_tenant_key(t, slice_from_str(key->id)) == NULL) {
-            t->keys[t->keys_len++] = *key;
-            merge->ids[merge->added++] = key->id;
-        }
-    }
-    return SHOAL_OK;
+    return add_keys(merge->r, merge->saved, t, merge->ids, &merge->added);
 }
 
 /* Counts the saved keys that the cluster's tenant of that name lacks; 0 if there is none. */
@@ -273,7 +413,9 @@ enum shoal_err catalog_restore_keys(const struct catalog_restore *r, bool adds, 
     enum shoal_err rc = SHOAL_OK;
     for (size_t i = 0; i < r->saved->tenants_len && rc == SHOAL_OK; i++) {
         struct key_merge merge = { .r = r, .saved = r->saved->tenants[i] };
-        const size_t count = count_lacking(m, merge.saved);
+        const size_t count = find_erasure(r, slice_from_str(merge.saved->name)) != NULL
+                                 ? 0
+                                 : count_lacking(m, merge.saved);
         if (count > 0 && adds) {
             rc = tenant_change(r->directory, slice_from_str(merge.saved->name), merge_keys, &merge,
                                r->deadline_ns, why);
@@ -286,10 +428,7 @@ enum shoal_err catalog_restore_keys(const struct catalog_restore *r, bool adds, 
         }
     }
     catalog_map_unref(m);
-    backup_report_names(
-        r->report,
-        "these tenants lack keys of the backup, which count as revoked (to get them "
-        "back, delete the tenant and run `shoal snapshot restore-tenants`)",
-        &lacking);
+    backup_report_names(r->report, "these tenants lack keys of the backup, which count as revoked",
+                        &lacking);
     return rc == SHOAL_OK ? rc : err_prefix(why, rc, "keys");
 }

@@ -1,8 +1,8 @@
 /* Catalog restore: brings the aliases and tenants of a backup (backup_catalog.h) into the cluster's
  * catalog, by the commands that an operator would give. Each call can be repeated.
  *
- * A restore takes nothing away and gives no key back that is known to be revoked: a tenant that the
- * cluster has keeps its limits and its keys.
+ * A restore takes nothing away and gives back no tenant that was erased, and no key or secret that
+ * has ended. A tenant that the cluster has keeps its limits and its keys.
  *
  * Threads: any. Calls block. */
 #ifndef SHOAL_SERVER_CATALOG_RESTORE_H
@@ -14,9 +14,13 @@
 /* The catalog has a record of this kind for each deleted tenant. */
 #define TENANT_TOMBSTONE_KIND "deleted_tenant"
 
+struct protections;
+
 struct catalog_restore {
     struct directory *directory;
     const struct catalog_map *saved;
+    uint64_t saved_us;                     /* It has obeyed the protections up to this time. */
+    const struct protections *protections; /* indexed */
     /* The catalog of a later backup, or NULL. A key that its tenant lacks there was revoked. */
     const struct catalog_map *later;
     uint64_t deadline_ns;

@@ -7,6 +7,7 @@
 #include "server/catalog/catalog_aliases.h"
 #include "server/catalog/catalog_command.h"
 #include "server/catalog/catalog_sleep.h"
+#include "server/snapshot/snapshots_obey.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -91,6 +92,9 @@ static bool is_wanted(const struct restore_plan *plan, const struct restore_sour
 {
     const struct restore_item *item = find_item(plan, copy->name);
     const struct backup_collection *saved = item == NULL ? NULL : item->saved;
+    if (snapshots_is_erased_store(&plan->protections, copy->name, copy->slept_ms * 1000)) {
+        return false;
+    }
     if (copy->state == COPY_REMOVING || backups_names_a_copy(plan->request->name)) {
         return sleep_copy_is_called(copy, plan->request->name);
     }
@@ -111,7 +115,9 @@ static void offer_backup(struct restore_plan *plan, struct restore_source *sourc
 {
     for (size_t i = 0; source->backup != NULL && i < source->backup->collections_len; i++) {
         const struct backup_collection *c = &source->backup->collections[i];
-        struct restore_item *item = c->bytes == 0 ? NULL : offer(plan, source, c->name);
+        const bool is_gone = c->bytes == 0 || snapshots_is_erased_store(&plan->protections, c->name,
+                                                                        c->saved_ms * 1000);
+        struct restore_item *item = is_gone ? NULL : offer(plan, source, c->name);
         if (item != NULL && (item->saved == NULL || c->saved_ms > item->saved->saved_ms)) {
             item->backup_source = source;
             item->saved = c;
@@ -243,8 +249,11 @@ static enum shoal_err from_copy(const struct run *r, struct restore_item *item, 
     SCOPED(catalog_map_unref) struct catalog_map *m = directory_map(r->config->directory);
     const struct catalog_collection *c = catalog_map_find(m, slice_from_str(item->name));
     TRY(c == NULL ? SHOAL_OK : gateway_check_zones(r->config->gateway, &c->zones, why));
-    /* Adopting reads no part, so it would not notice the damage that is recorded. */
+    /* Adopting reads no part, so it would not notice the damage that is recorded, nor obey what has
+     * happened since. */
     if (c == NULL && may_adopt &&
+        !snapshots_must_obey(&r->plan->protections, slice_from_str(item->name),
+                             copy->slept_ms * 1000) &&
         !backup_checks_have_lost(&item->copy_source->work.checks, copy->object)) {
         const enum shoal_err rc = adopt(r, copy, &objects, why);
         item->outcome = rc == SHOAL_OK ? RESTORED_ASLEEP : NOT_RESTORED;

@@ -12,6 +12,7 @@
 
 #include "server/backup/backups_private.h"
 #include "server/backup/sleep_index.h"
+#include "server/directory/protections.h"
 
 /* A store whose turn the restore has. */
 struct restore_source {
@@ -31,7 +32,8 @@ struct restore_plan {
     size_t sources_len;
     struct restore_item *items; /* one for each collection */
     size_t items_len;
-    struct hash_map names; /* of the items */
+    struct hash_map names;          /* of the items */
+    struct protections protections; /* all that is known, indexed */
 };
 
 /* Fills the items from the sources. SHOAL_ENOMEM. */

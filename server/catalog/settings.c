@@ -353,7 +353,6 @@ enum shoal_err settings_print(const struct collection_settings *s, struct buf *o
                       KV_IF(a->rules.len > 0, KV_RAW("access_rules", a->rules)),
                       KV_IF(a->stamps.len > 0, KV_RAW("access_stamps", a->stamps)),
                       KV_IF(a->marks.len > 0, KV_RAW("access_marks", a->marks)),
-                      KV_IF(a->has_erased, KV_BOOL("has_erased", true)),
                       KV_IF(s->backlog_key.len > 0, KV("backlog_key", s->backlog_key)),
                       KV_BY("given", print_given, s));
 }
@@ -380,7 +379,6 @@ static enum shoal_err read_members(struct json_reader *r, struct json_value root
     out->has_readers = json_get(root, "takes_readers", &member);
     out->takes_readers = json_is_true(root, "takes_readers");
     out->has_joint_readers = json_is_true(root, "joint_readers");
-    out->access.has_erased = json_is_true(root, "has_erased");
     for (size_t i = 0; i < sizeof(own_keys) / sizeof(own_keys[0]); i++) {
         if (json_get(root, own_keys[i].name, &member)) {
             TRY(json_read_field(r, &own_keys[i], member, out));

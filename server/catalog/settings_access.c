@@ -95,7 +95,6 @@ enum shoal_err settings_access_keep(struct collection_settings *restored,
     TRY(settings_access_patch(&a->stamps, lacking, arena));
     TRY(settings_access_patch(&a->rules, present->access.rules, arena));
     TRY(settings_access_patch(&a->marks, present->access.marks, arena));
-    a->has_erased = a->has_erased || present->access.has_erased;
     restored->has_readers = restored->has_readers || a->rules.len > 0;
     return SHOAL_OK;
 }

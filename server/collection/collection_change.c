@@ -3,6 +3,7 @@
 #include "server/catalog/catalog_command.h"
 #include "server/catalog/refusals.h"
 #include "server/collection/resolve.h"
+#include "server/directory/protection_log.h"
 #include "shard/field/schema_change.h"
 
 static enum shoal_err keep_numbers(const struct schema *now, const struct catalog_create *wanted,
@@ -94,11 +95,17 @@ static enum shoal_err propose_once(struct directory *d, const struct catalog_map
     TRY(settings_parse(slice_from_str(c->settings), &arena, &settings, why));
     const struct standby_settings *standby = settings.standby;
     const bool was_former = standby != NULL && standby->is_former;
+    const struct access_settings was = settings.access;
     TRY(change(arg, &settings, &arena, why));
     const bool swaps_standby = standby != NULL && settings.standby != NULL &&
                                settings.standby->is_former != was_former;
     TRY(print_command(c, swaps_standby, &settings, &command, why));
-    return directory_propose(d, buf_slice(&command), deadline_ns, &revision, why);
+    TRY(directory_propose(d, buf_slice(&command), deadline_ns, &revision, why));
+    const struct slice own = slice_from_str(c->name);
+    TRY(protection_log_members(d, protection_scope(PROTECT_RULES, own), was.rules,
+                               settings.access.rules, deadline_ns, why));
+    return protection_log_members(d, protection_scope(PROTECT_MARKS, own), was.marks,
+                                  settings.access.marks, deadline_ns, why);
 }
 
 enum shoal_err collection_change(struct directory *d, struct slice name,

@@ -2,6 +2,7 @@
 
 #include "base/mem.h"
 #include "server/catalog/catalog_command.h"
+#include "server/directory/protection_log.h"
 
 #include <string.h>
 
@@ -25,6 +26,8 @@ static enum shoal_err change_once(struct directory *d, const struct catalog_map 
                                    .keys = keys };
     memcpy(keys, now->keys, now->keys_len * sizeof(*keys));
     TRY(edit(arg, &next, why));
+    /* The log comes first, since a revocation cannot be repeated. */
+    TRY(protection_log_keys(d, now, &next, deadline_ns, why));
     struct buf command = buf_make(CATALOG_COMMAND_MAX);
     uint64_t value = 0;
     (void)catalog_command_tenant(&command, &next);

@@ -22,7 +22,7 @@ extern const struct handler get_status_handler, get_caller_handler, resource_han
     list_tenants_handler, list_owners_handler, get_tenant_handler, create_tenant_handler,
     change_tenant_handler, delete_tenant_handler, erase_tenant_handler, create_key_handler,
     rotate_key_handler, revoke_key_handler, optimize_collection_handler, verify_collection_handler,
-    sleep_collection_handler, wake_collection_handler, verify_backups_handler;
+    sleep_collection_handler, wake_collection_handler, verify_backups_handler, erase_points_handler;
 
 const char *const option_names[OPTIONS_LEN] = { "wait",           "ordering", "timeout",
                                                 "consistency",    "priority", "checksum",
@@ -479,6 +479,8 @@ static const struct operation rows[] = {
                 .request = &qdrant_quota_config_type, .reply = &json_bool_type) },
     { "optimize_collection", "POST", "/v1/collections/{c}/optimize", NEEDS_MANAGE, OPTION_TIMEOUT,
       SLOW, .handler = &optimize_collection_handler },
+    { "erase_points", "POST", "/v1/collections/{c}/points/erase", NEEDS_OPERATOR, OPTION_TIMEOUT,
+      SLOW | REPEATABLE, .handler = &erase_points_handler },
     { "verify_collection", "POST", "/v1/collections/{c}/verify", NEEDS_MANAGE, OPTION_TIMEOUT, SLOW,
       .handler = &verify_collection_handler },
     { "sleep_collection", "POST", "/v1/collections/{c}/sleep", NEEDS_OPERATOR, OPTION_TIMEOUT,

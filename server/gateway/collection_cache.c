@@ -11,6 +11,7 @@
 #include "server/collection/strict_mode.h"
 #include "server/directory/vitals.h"
 #include "server/gateway/collection_readers.h"
+#include "server/gateway/gateway_seal.h"
 #include "server/gateway/gateway_sleep.h"
 
 #include <assert.h>
@@ -137,18 +138,21 @@ static void free_rules(void *rules)
 static struct collection *renew(void *arg, const char *name, uint64_t deadline_ns)
 {
     struct collection_cache *cache = arg;
-    struct collection *c = NULL;
+    SCOPED(collection_unref) struct collection *c = NULL;
     const uint64_t soon_ns = clock_mono_ns(cache->config->clock) + RENEW_NS;
     struct catalog_map *m = directory_map(cache->config->directory);
     const uint64_t epoch = m->epoch;
     catalog_map_unref(m);
     const enum shoal_err rc = directory_wait(cache->config->directory, epoch,
                                              soon_ns < deadline_ns ? soon_ns : deadline_ns);
-    return (rc == SHOAL_OK || rc == SHOAL_ETIMEOUT) &&
-                   gateway_wake(cache->config, slice_from_str(name), GATEWAY_WRITES, deadline_ns,
-                                NULL) == SHOAL_OK &&
-                   collection_cache_get(cache, slice_from_str(name), &c, NULL, NULL) == SHOAL_OK
-               ? c
+    const bool is_there = (rc == SHOAL_OK || rc == SHOAL_ETIMEOUT) &&
+                          gateway_wake(cache->config, slice_from_str(name), GATEWAY_WRITES,
+                                       deadline_ns, NULL) == SHOAL_OK &&
+                          collection_cache_get(cache, slice_from_str(name), &c, NULL, NULL) ==
+                              SHOAL_OK;
+    return is_there && seal_await(cache->config->directory, slice_from_str(name), deadline_ns,
+                                  NULL) == SHOAL_OK
+               ? TAKE(c)
                : NULL;
 }
 
@@ -353,12 +357,14 @@ enum shoal_err collection_cache_get(struct collection_cache *cache, struct slice
 void collection_cache_init(struct collection_cache *cache, const struct gateway_config *config)
 {
     *cache = (struct collection_cache){ .config = config };
+    readers_log_init(&cache->readers, config->directory, config->clock);
     mutex_init(&cache->mutex);
     session_init(&cache->written);
 }
 
 void collection_cache_release(struct collection_cache *cache)
 {
+    readers_log_release(&cache->readers);
     drop_all(cache);
     mem_free(cache->cached);
     catalog_map_unref(cache->map);

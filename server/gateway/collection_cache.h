@@ -10,8 +10,10 @@
 
 #include "base/thread.h"
 #include "server/gateway/gateway_config.h"
+#include "server/gateway/readers_log.h"
 
 struct collection_cache {
+    struct readers_log readers; /* Its listener comes first, as query/readers_change.h demands. */
     const struct gateway_config *config;
     struct mutex mutex;
     /* guarded by mutex */

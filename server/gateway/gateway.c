@@ -15,6 +15,7 @@
 #include "server/gateway/collection_cache.h"
 #include "server/gateway/gateway_config.h"
 #include "server/gateway/gateway_fence.h"
+#include "server/gateway/gateway_seal.h"
 #include "server/gateway/gateway_sleep.h"
 #include "server/gateway/peers.h"
 
@@ -26,6 +27,7 @@
 #define INFO_ARENA_MAX (8u << 20)
 #define WAKE_NS UINT64_C(60000000000)
 #define WINNER_WAIT_NS UINT64_C(5000000000)
+#define SEAL_WAIT_NS UINT64_C(5000000000)
 #define PING_MS 500u
 
 struct gateway {
@@ -66,11 +68,32 @@ static enum shoal_err look_up(struct gateway *g, struct slice name, struct colle
     return rc;
 }
 
+/* The seal is looked for afterwards, in a map that is no older than the collection. */
+static enum shoal_err look_up_unsealed(struct gateway *g, struct slice name, uint64_t deadline_ns,
+                                       struct collection **out, bool *is_asleep, struct errbuf *why)
+{
+    for (;;) {
+        TRY(look_up(g, name, out, is_asleep, why));
+        if (seal_await(g->config.directory, name, 0, NULL) == SHOAL_OK) {
+            return SHOAL_OK;
+        }
+        collection_unref(TAKE(*out));
+        TRY(seal_await(g->config.directory, name, deadline_ns, why));
+    }
+}
+
+enum shoal_err gateway_sealed_collection(struct gateway *g, struct slice name,
+                                         struct collection **out, struct errbuf *why)
+{
+    return look_up(g, name, out, NULL, why);
+}
+
 enum shoal_err gateway_collection(struct gateway *g, struct slice name, struct collection **out,
                                   struct errbuf *why)
 {
     bool is_asleep = false;
-    enum shoal_err rc = look_up(g, name, out, &is_asleep, why);
+    enum shoal_err rc = look_up_unsealed(g, name, clock_mono_ns(g->config.clock) + SEAL_WAIT_NS,
+                                         out, &is_asleep, why);
     if (!is_asleep) {
         return rc;
     }
@@ -89,7 +112,7 @@ void gateway_set_waker(struct gateway *g, gateway_wake_fn *wake, void *arg)
 enum shoal_err gateway_collection_if_awake(struct gateway *g, struct slice name,
                                            struct collection **out, struct errbuf *why)
 {
-    return look_up(g, name, out, NULL, why);
+    return look_up_unsealed(g, name, 0, out, NULL, why);
 }
 
 enum shoal_err gateway_confirm_alias(struct gateway *g, struct slice name, uint64_t deadline_ns,

@@ -9,6 +9,7 @@
 #include "limit/loans.h"
 #include "server/catalog/source_records.h"
 #include "server/gateway/gateway_fence.h"
+#include "server/gateway/gateway_seal.h"
 #include "server/gateway/gateway_session.h"
 #include "server/gateway/gateway_sleep.h"
 #include "server/limits/cost_tally.h"
@@ -275,6 +276,13 @@ static enum shoal_err wake(struct call *call)
                                : SHOAL_EBUSY;
 }
 
+static enum shoal_err await_points(struct call *call, struct slice name, uint64_t deadline_ns,
+                                   struct errbuf *why)
+{
+    TRY(gateway_await_copy(call->gateway, name, deadline_ns, why));
+    return seal_await(call_directory(call), name, deadline_ns, why);
+}
+
 /* During its copy a collection can be described. It can also be dropped or replaced, and the copy
  * then fails. */
 static enum shoal_err await_copy(struct call *call)
@@ -282,7 +290,7 @@ static enum shoal_err await_copy(struct call *call)
     const struct slice name = call_collection_name(call);
     const bool waits = operation_reads_points(call->operation) ||
                        !has_flag(call, OPERATION_READS | OPERATION_LETS_SLEEP);
-    if (name.len == 0 || !waits || gateway_await_copy(call->gateway, name, 0, NULL) == SHOAL_OK) {
+    if (name.len == 0 || !waits || await_points(call, name, 0, NULL) == SHOAL_OK) {
         return SHOAL_OK;
     }
     if (!call_may_wait(call)) {
@@ -296,7 +304,7 @@ static enum shoal_err await_copy(struct call *call)
         return rc;
     }
     err_clear(&call->why);
-    return gateway_await_copy(call->gateway, name, call->ctx.deadline_ns, &call->why);
+    return await_points(call, name, call->ctx.deadline_ns, &call->why);
 }
 
 /* A read that was refused memory may have gone on without a shard. */

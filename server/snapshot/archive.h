@@ -38,6 +38,12 @@ struct archive_shard {
     size_t members_len;
 };
 
+/* Tells which protections (server/directory/protections.h) a snapshot has obeyed. */
+struct archive_origin {
+    uint64_t taken_us; /* It has all up to this time since 1970. */
+    uint64_t cluster;  /* that made it; 0: not known */
+};
+
 /* --- writing ---------------------------------------------------------------------------------- */
 
 struct archive_writer;
@@ -45,6 +51,8 @@ struct archive_writer;
 /* Makes a new file. SHOAL_EEXISTS, SHOAL_EFULL, SHOAL_EIO, SHOAL_ENOMEM. */
 SHOAL_MUST_CHECK enum shoal_err archive_writer_new(const char *path, uint64_t created_s,
                                                    struct archive_writer **out, struct errbuf *why);
+/* Without it, the origin is the second of creation, in no cluster. */
+void archive_put_origin(struct archive_writer *w, struct archive_origin origin);
 /* Collections, each with its shards in their order, each with its members, the state first.
  * `settings` as settings.h prints them; `schema` says which number each vector has in the members.
  */
@@ -91,6 +99,7 @@ SHOAL_MUST_CHECK enum shoal_err archive_open(const char *path, struct archive **
                                              struct errbuf *why);
 void archive_close(struct archive *a); /* NULL is fine */
 SCOPE_POINTER(struct archive, archive_close);
+struct archive_origin archive_origin(const struct archive *a);
 /* As long as the archive. */
 const struct archive_collection *archive_collections(const struct archive *a, size_t *len);
 /* Reads every byte once: each member against its checksum, and the sum of the whole file.

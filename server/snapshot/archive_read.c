@@ -16,6 +16,7 @@
 #include "server/catalog/settings_member.h"
 #include "server/snapshot/archive.h"
 #include "server/snapshot/archive_format.h"
+#include "shard/field/datetime.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -40,6 +41,7 @@ struct archive {
     uint64_t bytes;
     struct archive_collection *collections;
     size_t collections_len;
+    struct archive_origin origin;
     /* While it is opened: */
     struct archive_entry *entries;
     size_t entries_len, entries_cap;
@@ -301,11 +303,27 @@ static enum shoal_err check_version(struct json_value root, struct errbuf *why)
                          version, ARCHIVE_VERSION);
 }
 
+static struct archive_origin read_origin(struct json_value root)
+{
+    int64_t created_us = 0;
+    (void)datetime_parse(json_string_or(root, "created", ""), &created_us);
+    return (struct archive_origin){
+        .taken_us = json_u64_or(root, "taken_us", created_us < 0 ? 0 : (uint64_t)created_us),
+        .cluster = json_u64_or(root, "cluster", 0),
+    };
+}
+
+struct archive_origin archive_origin(const struct archive *a)
+{
+    return a->origin;
+}
+
 static enum shoal_err take_manifest(struct archive *a, struct json_value root, struct errbuf *why)
 {
     struct json_value list;
     struct json_value collection;
     TRY(check_version(root, why));
+    a->origin = read_origin(root);
     if (!json_get(root, "collections", &list) || json_kind(list) != JSON_ARRAY ||
         json_len(list) > CATALOG_COLLECTIONS_MAX) {
         return misfit(why, "it lists no collections");

@@ -25,6 +25,7 @@ struct archive_writer {
     struct json_writer json;
     size_t collections, shards; /* begun; shards of the last collection */
     bool in_collection, in_shard;
+    struct archive_origin origin;
     /* The member under way: */
     char name[TAR_NAME_MAX];
     uint64_t member_bytes, left;
@@ -203,6 +204,8 @@ static enum shoal_err put_manifest(struct archive_writer *w, struct errbuf *why)
     static const uint8_t end[2 * TAR_BLOCK] = { 0 };
     end_collection(w);
     json_end_array(&w->json);
+    JSON_ADD(&w->json, KV_IF(w->origin.taken_us != 0, KV("taken_us", w->origin.taken_us)),
+             KV_IF(w->origin.cluster != 0, KV("cluster", w->origin.cluster)));
     json_member_u64(&w->json, "version", ARCHIVE_VERSION);
     json_end_object(&w->json);
     TRY(check_manifest(w, why));
@@ -224,6 +227,11 @@ enum shoal_err archive_finish(struct archive_writer *w, uint64_t *bytes,
     *bytes = w->bytes;
     digest_end(&w->digest, sha256);
     return SHOAL_OK;
+}
+
+void archive_put_origin(struct archive_writer *w, struct archive_origin origin)
+{
+    w->origin = origin;
 }
 
 void archive_writer_free(struct archive_writer *w)

@@ -53,8 +53,12 @@ static enum shoal_err prepare(struct snapshots *s, const struct snapshots_config
                                       .threads_len = 1,
                                       .queue_len_max = QUEUE_MAX };
     TRY(pool_new(&pool, &s->pool, why));
-    s->cleaner =
-        (struct job){ .name = "restores", .run = snapshots__clean, .arg = s, .every_ms = CLEAN_MS };
+    s->cleaner = (struct job){ .name = "restores",
+                               .run = snapshots__clean,
+                               .arg = s,
+                               .every_ms = CLEAN_MS,
+                               .group = directory_jobs(config->directory),
+                               .failure = "a restored collection is not served yet" };
     return job_start(&s->cleaner, why);
 }
 
@@ -69,6 +73,7 @@ enum shoal_err snapshots_new(const struct snapshots_config *config, struct snaps
     }
     atomic_init(&s->stop, false);
     mutex_init(&s->mutex);
+    mutex_init(&s->stores_mutex);
     const enum shoal_err rc = prepare(s, config, why);
     if (rc != SHOAL_OK) {
         snapshots_free(s);
@@ -92,6 +97,7 @@ void snapshots_free(struct snapshots *s)
     job_stop(&s->cleaner);
     pool_free(s->pool);
     mutex_release(&s->mutex);
+    mutex_release(&s->stores_mutex);
     mem_free((char *)(uintptr_t)s->config.identity);
     mem_free((char *)(uintptr_t)s->config.dir);
     mem_free(s->dir);

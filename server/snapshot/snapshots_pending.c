@@ -4,6 +4,7 @@
  * in time may commit the restore's beginning at any later time. */
 #include "base/log.h"
 #include "base/rand.h"
+#include "server/catalog/catalog_records.h"
 #include "server/snapshot/snapshots_private.h"
 
 #include <inttypes.h>
@@ -67,11 +68,19 @@ enum shoal_err snapshots__clean(void *arg, struct errbuf *why)
 {
     struct snapshots *s = arg;
     SCOPED(catalog_map_unref) struct catalog_map *m = directory_map(s->config.directory);
-    (void)why; /* Each failure is logged, and the next run tries again. */
+    size_t len = 0;
+    struct catalog_record *const *seals = catalog_records_list(m, SEAL_KIND, &len);
+    enum shoal_err failure = SHOAL_OK;
     for (size_t i = 0; i < m->collections_len && !atomic_load(&s->stop); i++) {
         if (is_orphan(s, m->collections[i]->name)) {
             snapshots__abandon(s, slice_from_str(m->collections[i]->name));
         }
     }
-    return SHOAL_OK;
+    for (size_t i = 0; i < len && !atomic_load(&s->stop); i++) {
+        const enum shoal_err rc = is_orphan(s, seals[i]->name)
+                                      ? snapshots__finish_sealed(s, seals[i]->name, why)
+                                      : SHOAL_OK;
+        failure = rc != SHOAL_OK ? rc : failure;
+    }
+    return failure;
 }

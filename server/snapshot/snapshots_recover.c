@@ -9,7 +9,6 @@
 #include "server/collection/resolve.h"
 #include "server/gateway/gateway_fence.h"
 #include "server/snapshot/archive.h"
-#include "server/snapshot/reopened.h"
 #include "server/snapshot/snapshots_private.h"
 
 #include <assert.h>
@@ -38,7 +37,7 @@ struct recovering {
     size_t others_len;
     struct query_context ctx; /* of the questions about that shard's payload indexes */
     struct collection_indexes indexes;
-    struct reopened reopened;
+    struct obeying *obeying; /* NULL for a collection that wakes: each change has woken it. */
 };
 
 /* --- the catalog's steps ---------------------------------------------------------------------- */
@@ -187,16 +186,32 @@ static enum shoal_err check_copied(const struct recovering *r, const struct cata
                                      "later one, or delete this collection first");
 }
 
-/* A restore never lifts local_only, rules or marks from the collection that it replaces. */
+/* Puts the members that the log has for either name of the collection below those of *object. */
+static enum shoal_err add_logged(const struct recovering *r, enum protection_kind kind,
+                                 struct slice *object, struct arena *arena)
+{
+    struct slice all;
+    struct slice own;
+    TRY(snapshots__obey_members(r->obeying, kind, slice_from_str(r->from->name), arena, &all));
+    TRY(snapshots__obey_members(r->obeying, kind, r->name, arena, &own));
+    TRY(settings_access_patch(&all, own, arena));
+    TRY(settings_access_patch(&all, *object, arena));
+    *object = all;
+    return SHOAL_OK;
+}
+
+/* A restore never lifts local_only, rules or marks from the collection that it replaces, which may
+ * be NULL, nor those that were logged since the snapshot. */
 static enum shoal_err keep_protection(struct recovering *r, const struct catalog_collection *old,
                                       struct catalog_create *create, struct errbuf *why)
 {
-    struct collection_settings now;
+    struct collection_settings now = { .local_only = false };
     struct collection_settings s;
     SCOPED(arena_release) struct arena arena = arena_make(SETTINGS_ARENA_MAX);
-    TRY(settings_parse(slice_from_str(old->settings), &arena, &now, why));
-    if (!now.local_only && !now.access.has_erased &&
-        now.access.rules.len + now.access.marks.len == 0) {
+    TRY(old == NULL ? SHOAL_OK : settings_parse(slice_from_str(old->settings), &arena, &now, why));
+    TRY(add_logged(r, PROTECT_RULES, &now.access.rules, &arena));
+    TRY(add_logged(r, PROTECT_MARKS, &now.access.marks, &arena));
+    if (!now.local_only && now.access.rules.len + now.access.marks.len == 0) {
         return SHOAL_OK;
     }
     TRY(settings_parse(create->settings, &arena, &s, why));
@@ -248,7 +263,7 @@ static enum shoal_err check_present(struct recovering *r, const struct catalog_m
     if (old != NULL) {
         r->replaces = old->shards[0].id;
         rc = schema_fits(&old->schema, &create->schema)
-                 ? keep_protection(r, old, create, why)
+                 ? SHOAL_OK
                  : err_set(why, SHOAL_EINVAL,
                            "the snapshot is of a collection with other vectors than this one; "
                            "delete this one first, or recover it under another name");
@@ -256,6 +271,7 @@ static enum shoal_err check_present(struct recovering *r, const struct catalog_m
         rc = err_set(why, SHOAL_ECONFLICT,
                      "an alias has the collection's name now; delete or rename the alias first");
     }
+    rc = rc == SHOAL_OK ? keep_protection(r, old, create, why) : rc;
     return rc == SHOAL_OK ? keep_zones(r, m, old, create, why) : rc;
 }
 
@@ -369,9 +385,11 @@ static enum shoal_err restore_shards(struct recovering *r, struct errbuf *why)
 static enum shoal_err check_plan(const struct recovering *r, struct slice settings,
                                  struct errbuf *why)
 {
-    struct recovering again = {
-        .s = r->s, .name = r->name, .from = r->from, .settings = buf_make(SETTINGS_TEXT_MAX)
-    };
+    struct recovering again = { .s = r->s,
+                                .name = r->name,
+                                .from = r->from,
+                                .settings = buf_make(SETTINGS_TEXT_MAX),
+                                .obeying = r->obeying };
     struct catalog_create create = { .shards_len = 0 };
     TRY(directory_confirm(r->s->config.directory, r->deadline_ns, why));
     SCOPED(catalog_map_unref) struct catalog_map *m = directory_map(r->s->config.directory);
@@ -387,6 +405,12 @@ static enum shoal_err check_plan(const struct recovering *r, struct slice settin
 static enum shoal_err install(struct recovering *r, struct slice settings, struct errbuf *why)
 {
     enum shoal_err rc = restore_shards(r, why);
+    if (rc == SHOAL_OK && !r->wakes) {
+        snapshots__obey_present(r->obeying);
+        r->obeying->seal.first_shard = r->made;
+        r->obeying->seal.shards_len = r->from->shards_len;
+        rc = snapshots__seal(r->obeying, r->pending.name, why);
+    }
     if (rc == SHOAL_OK && r->shard == SNAPSHOT_WHOLE && !r->wakes) {
         rc = check_plan(r, settings, why);
     }
@@ -394,6 +418,11 @@ static enum shoal_err install(struct recovering *r, struct slice settings, struc
         goto give_up;
     }
     rc = r->shard == SNAPSHOT_WHOLE ? step_install(r, why) : step_install_shard(r, why);
+    if (rc == SHOAL_OK && !r->wakes) {
+        TRY_PREFIX(
+            snapshots__obey(r->obeying, r->pending.name, why), why,
+            "it is restored, and will be served when later erasures and readers are applied");
+    }
     if (rc == SHOAL_OK || rc == SHOAL_ETIMEOUT || rc == SHOAL_EUNAVAILABLE) {
         return rc; /* A step without an answer may still come to pass, before the cleaner does. */
     }
@@ -403,21 +432,28 @@ give_up:
 }
 
 static enum shoal_err recover(struct recovering *r, const char *path, struct slice sha256,
-                              struct errbuf *why)
+                              struct warning *warning, struct errbuf *why)
 {
     struct catalog_create create = { .shards_len = 0 };
     SCOPED(archive_close) struct archive *archive = NULL;
     TRY(archive_open(path, &archive, why));
     r->archive = archive;
+    TRY(choose(r, why));
+    if (!r->wakes) {
+        r->obeying->seal = (struct seal){ .taken_us = archive_origin(archive).taken_us,
+                                          .cluster = archive_origin(archive).cluster,
+                                          .saved_name = slice_from_str(r->from->name) };
+        TRY(snapshots__obey_begin(r->obeying, warning, why));
+        if (snapshots_is_erased_store(&r->obeying->logged, r->from->name, 0)) {
+            return err_set(why, SHOAL_ECONFLICT,
+                           "the snapshot is of a vector store whose tenant was erased since");
+        }
+    }
     /* `create` may point into the map. */
     SCOPED(catalog_map_unref) struct catalog_map *m = directory_map(r->s->config.directory);
-    TRY(choose(r, why));
     TRY(r->shard == SNAPSHOT_WHOLE ? plan_collection(r, m, &create, why)
                                    : plan_shard(r, m, &create, why));
     TRY(verify(r, path, sha256, why));
-    if (!r->wakes) {
-        reopened_begin(&r->reopened, r->s->config.gateway, r->name);
-    }
     snapshots__pending_begin(r->s, &r->pending);
     enum shoal_err rc = step_prepare(r, &create, why);
     rc = rc == SHOAL_OK ? install(r, create.settings, why) : rc;
@@ -434,7 +470,7 @@ enum shoal_err snapshots_wake(struct snapshots *s, const struct catalog_collecti
                             .deadline_ns = deadline_ns,
                             .replaces = asleep->shards[0].id,
                             .wakes = true };
-    return recover(&r, path, slice_from_str(asleep->sleep.sha256), why);
+    return recover(&r, path, slice_from_str(asleep->sleep.sha256), NULL, why);
 }
 
 enum shoal_err snapshots_recover(struct snapshots *s, struct slice collection, size_t shard,
@@ -442,8 +478,14 @@ enum shoal_err snapshots_recover(struct snapshots *s, struct slice collection, s
                                  struct warning *warning, struct errbuf *why)
 {
     struct arena arena;
+    struct obeying obeying = { .s = s,
+                               .name = collection,
+                               .deadline_ns = deadline_ns,
+                               .logged = protections_make(),
+                               .present = protections_make() };
     struct recovering r = {
         .s = s,
+        .obeying = &obeying,
         .name = collection,
         .shard = shard,
         .deadline_ns = deadline_ns,
@@ -453,7 +495,7 @@ enum shoal_err snapshots_recover(struct snapshots *s, struct slice collection, s
     (void)snprintf(text, sizeof(text), "%.*s", (int)collection.len, collection.data);
     arena_init(&arena, SCRATCH_BYTES_MAX);
     buf_init(&r.settings, SETTINGS_TEXT_MAX);
-    enum shoal_err rc = recover(&r, path, sha256, why);
+    enum shoal_err rc = recover(&r, path, sha256, warning, why);
     if (rc == SHOAL_ECORRUPT) { /* A file that is no good is the asker's trouble. */
         rc = err_set(why, SHOAL_EINVAL, "%s", err_why(why, rc));
     } else if (rc == SHOAL_OK && shard != SNAPSHOT_WHOLE) {
@@ -467,15 +509,12 @@ enum shoal_err snapshots_recover(struct snapshots *s, struct slice collection, s
     }
     rc = rc == SHOAL_OK ? gateway_await_fences(s->config.gateway, collection, deadline_ns, why)
                         : rc;
-    if (rc == SHOAL_OK) {
-        reopened_report(&r.reopened, collection, warning);
-    }
     if (rc == SHOAL_OK && r.has_stamps) {
         warning_set(warning, "0.4.0 copied rules into passages: copies that differ from the rules "
                              "at the upgrade stay as the documents' own readers, and setting those "
                              "to \"everybody\" clears them");
     }
-    reopened_release(&r.reopened);
+    snapshots__obey_release(&obeying);
     buf_release(&r.settings);
     arena_release(&arena);
     return rc;

@@ -7,8 +7,10 @@
 #include "server/catalog/catalog_split.h"
 #include "server/catalog/refusals.h"
 #include "server/catalog/settings.h"
+#include "server/directory/protection_log.h"
 #include "server/directory/vitals.h"
 #include "server/documents/move_lock.h"
+#include "server/gateway/gateway_seal.h"
 #include "server/gateway/gateway_sleep.h"
 #include "server/snapshot/archive.h"
 #include "server/snapshot/snapshots_private.h"
@@ -319,6 +321,7 @@ static enum shoal_err take_collection(struct taking *t, const struct catalog_col
         return refuse_changed(why, c);
     }
     SCOPED(cluster_lock_release) struct cluster_lock lock = { .directory = NULL };
+    TRY(seal_await(t->s->config.directory, slice_from_str(c->name), t->deadline_ns, why));
     TRY(make_ready(t, c, &lock, why));
     enum shoal_err rc = archive_put_collection(t->w, slice_from_str(c->name),
                                                slice_from_str(c->settings), &c->schema, why);
@@ -381,6 +384,10 @@ static enum shoal_err write_archive(struct taking *t, struct slice collection, c
     SCOPED(archive_writer_free) struct archive_writer *w = NULL;
     TRY(archive_writer_new(tmp, now_s, &w, why));
     t->w = w;
+    /* An entry that is logged from now on has at least this time. */
+    const uint64_t next_us = protection_log_now(t->s->config.directory);
+    archive_put_origin(
+        w, (struct archive_origin){ next_us - 1, directory_cluster(t->s->config.directory) });
     if (t->reuse != NULL) {
         buf_reset(t->reuse->stamps);
     }

@@ -350,6 +350,8 @@ MODEL_REQUESTS = {
                                                   {"documents": ["a", "c"]}),
     "POST /v1/collections/{c}/documents/erase": ("/v1/collections/docs/documents/erase",
                                                  {"documents": ["c"]}),
+    "POST /v1/collections/{c}/points/erase": ("/v1/collections/docs/points/erase",
+                                              {"points": [4711]}),
     "PUT /v1/collections/{c}/files/{id}": ("/v1/collections/docs/files/a.pdf?timeout=20", PDF),
     "GET /v1/collections/{c}/files/{id}": ("/v1/collections/docs/files/a.pdf", None),
     "GET /v1/collections/{c}/files/{id}/pages/{page}": (

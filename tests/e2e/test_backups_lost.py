@@ -103,7 +103,7 @@ def test_the_procedure_for_having_lost_everything(tmp_path):
         assert "books-2  (latest)" in shoal(a, "snapshot", "list")
         said = shoal(a, "snapshot", "restore", "latest")
         assert "1 collection, 1 alias, 2 tenants, 1 key\nall copies are there\n" in said
-        assert f"revoked after the backup:\n  ada {shown['keys'][0]['id']}\n" in said
+        assert f"these keys work again:\n  ada {shown['keys'][0]['id']}\n" in said
         assert a.ok("GET", "/v1/cluster")["short_of_copies"] == []
         until(a, lambda: sum(map(pictures, nodes)) < 6)  # Those that stay hold up later copies.
         assert a.ok("GET", "/v1/tenants/ada") == shown

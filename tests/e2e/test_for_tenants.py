@@ -213,9 +213,12 @@ def test_a_restore_names_the_new_tenant_that_gets_the_points_of_a_deleted_one(se
 
     upload(server, tenant(server, "max"), "old.txt", "Some words.")
     server.ok("POST", "/v1/snapshots")
-    cli(server, "tenant", "delete", "max", "--with-data")
+    cli(server, "tenant", "delete", "max")
     assert "are back: max" in notes()
-    cli(server, "tenant", "delete", "max", "--with-data")
+    cli(server, "tenant", "create", "max", "--inherit")
+    cli(server, "tenant", "delete", "max")
+    server.ok("POST", "/collections/shared/points/delete?wait=true",
+              {"filter": {"must": [{"key": "tenant", "match": {"value": "max"}}]}})
     tenant(server, "max")
     assert "NEW TENANTS" in notes()
     server.ok("POST", "/v1/snapshots")

@@ -273,29 +273,19 @@ def test_an_erased_document_stays_out(c, drive):
     assert c.sync()["documents"] == 4
 
 
-def test_a_restore_keeps_the_present_rules_and_names_what_it_reopens(c, drive):
+def test_a_restore_keeps_the_present_rules_readers_and_erasures(c, drive):
     store(c, "letter")
     backup = c.ok("POST", "/v1/snapshots", {})["name"]
     c.put(drive, readers=[RULES[0], {"path": "hr/", "readers": ["group:board"]}])
     c.ok("DELETE", "sources/s")
     set_readers(c, "s/open/memo.txt", [])
     c.ok("POST", "documents/erase", {"documents": ["letter"]})
-    reply = c.call("POST", f"/v1/snapshots/{backup}/restore", {"collection": "c"})[1]
-    assert ("`c`: deleted or erased documents are back: letter; documents have their former "
-            "readers again: s/open/memo.txt") in reply["restored"]["notes"]
-    assert person(c, "hr").ids() == {"letter"} and "hr/pay.txt" in person(c, "board").ids()
-    reply = c.call("POST", f"/v1/snapshots/{backup}/restore", {})[1]
-    assert "their rules of that time hold: c/s" in str(reply["restored"]["notes"])
-
-
-def test_a_restore_names_an_erased_document_of_a_collection_without_readers(rig):
-    c = Followed(rig.server, "plain", KEY).create()
-    assert store(c, "letter") == store(c, "other") == 200
-    location = snapshot(c)
-    c.ok("POST", "documents/erase", {"documents": ["letter"]})
-    reply = c.call("PUT", "/collections/plain/snapshots/recover", {"location": location})[1]
-    assert reply.get("warning", "").endswith("are back: letter"), reply
-    c.ok("DELETE", "/collections/plain")
+    c.ok("POST", f"/v1/snapshots/{backup}/restore", {"collection": "c"})
+    assert person(c, "hr").ids() == set() and "hr/pay.txt" in person(c, "board").ids()
+    assert person(c, "staff").ids() == {"open/menu.txt"}
+    c.ok("POST", f"/v1/snapshots/{backup}/restore", {})  # The source comes back.
+    c.sync("all")
+    assert person(c, "hr").ids() == set() and "hr/pay.txt" in person(c, "board").ids()
 
 
 @pytest.mark.parametrize("pattern", ["hr/", "**/hr/", "*/pay.*"])

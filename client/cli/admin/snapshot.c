@@ -133,7 +133,7 @@ static void print_report(struct json_value report)
         puts("all copies are there");
     }
     if (cli_len(report, "revived_keys") > 0) {
-        puts("these keys work again, also if they were revoked after the backup:");
+        puts("these keys work again:");
     }
     cli_print_each(report, "revived_keys", "  {tenant|?} {id|?}\n");
     cli_print_each(report, "notes", "note: {}\n");

@@ -64,6 +64,8 @@ const struct config_option cli_options[] = {
       .help = "cluster, model shrink, model adapt: shows what would happen, and changes nothing." },
     { FLAG("force"),
       .help = "embedder switch, rollback: continues even if points lack their vector." },
+    { OPTION("points", CONFIG_STRING, "LIST", NULL),
+      .help = "erase: the ids of points, with commas between them." },
     { FLAG("yes"), .help = "cluster recover: does not ask for confirmation." },
     { OPTION("limit", CONFIG_U64, "N", NULL), .min = 1, .max = 1000,
       .help = "search, ask, chat, eval: how many results or passages; 5 by default. "

@@ -38,6 +38,9 @@ static int run_erase(struct cli *cli)
         return cli_fail("a folder's index has what the folder has: delete the file, and run any "
                         "command on the folder; `shoal forget` erases the whole index");
     }
+    if (config_is_set(cli->options, "points")) {
+        return erasure_of_points(cli);
+    }
     if (cli->words_len > (tenant == NULL ? 0U : 1U)) {
         return erase_documents(cli);
     }
@@ -49,6 +52,7 @@ static int run_erase(struct cli *cli)
 
 static const struct cli_form forms[] = {
     { "erase NAME ID...", .help = "deletes documents from all disks, and prints a receipt" },
+    { ERASURE_POINTS_FORM },
     { ERASURE_AGAIN_FORM },
     { ERASURE_FORM },
     { 0 },

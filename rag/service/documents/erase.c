@@ -5,6 +5,7 @@
 #include "rag/service/documents/documents.h"
 #include "server/auth/internal_collection.h"
 #include "server/service/admin/erasure.h"
+#include "server/service/admin/point_erasure.h"
 
 /* Uploads and stored responses may repeat the documents. */
 static enum shoal_err erase_retained(struct call *call, const struct documents_request *request,
@@ -30,6 +31,16 @@ static enum shoal_err erase_retained(struct call *call, const struct documents_r
     return SHOAL_OK;
 }
 
+static enum shoal_err log_erased(struct call *call, const struct documents_request *request)
+{
+    struct slice *ids = arena_array(call->arena, request->len + 1, sizeof(*ids));
+    TRY_ALLOC(ids);
+    for (size_t i = 0; i < request->len; i++) {
+        ids[i] = request->list[i].id;
+    }
+    return erasure_log_documents(call, ids, request->len);
+}
+
 static enum shoal_err erase_documents(struct call *call, const void *request, void *reply)
 {
     const struct documents_request *documents = request;
@@ -46,6 +57,7 @@ static enum shoal_err erase_documents(struct call *call, const void *request, vo
     call_write_id(call, op_id);
     TRY(source_marks_erase(call, documents));
     TRY(documents_delete(call->gateway, call_strict(call), documents, op_id, &out->deleted));
+    TRY(log_erased(call, documents));
     if (out->deleted < documents->len) {
         TRY(call_warn(call, "some documents were not found: they are gone already, or have "
                             "another owner or shard key, and then stay"));

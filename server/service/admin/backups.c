@@ -366,8 +366,7 @@ static const struct json_key report_keys[] = {
     { JSON_FIELD("keys", struct backup_report, keys),
       .description = "How many keys were restored." },
     { JSON_FIELD_LIST("revived_keys", struct backup_report, revived, keys, revived_type),
-      .description =
-          "The restored keys. They work again, even if they were revoked after the backup." },
+      .description = "The restored keys. None of them is known to have been revoked." },
     { JSON_FIELD("shards_short_of_copies", struct backup_report, shards_short_of_copies),
       .description = "How many shards still lack replicas." },
     { JSON_FIELD("owns_store", struct backup_report, owns_store),

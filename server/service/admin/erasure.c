@@ -4,6 +4,7 @@
 #include "base/json/json_literal.h"
 #include "base/scope.h"
 #include "server/backup/backups.h"
+#include "server/backup/backups_protections.h"
 #include "server/backup/sleep_sync.h"
 #include "server/directory/directory_version.h"
 #include "server/directory/record_change.h"
@@ -19,6 +20,7 @@
 
 /* The catalog and the stores get so long, even if the nodes have used up the request's time. */
 #define AFTERWARDS_NS (10 * NS_PER_S)
+#define TELL_NS (3 * NS_PER_S)
 #define PINGS_MAX 6
 #define TEXT_BYTES_MAX (16U << 20)
 
@@ -67,10 +69,11 @@ struct erasure_receipt {
 /* clang-format off */
 static const struct json_type holders_type = {
     REPLY_RAW("{\"type\":\"array\",\"items\":{\"type\":\"object\",\"properties\":{"
-        JSON_PROPERTY("kind", "\"enum\":[\"backup\",\"sleep\",\"file\",\"unread\"]",
+        JSON_PROPERTY("kind", "\"enum\":[\"backup\",\"sleep\",\"file\",\"unread\",\"untold\"]",
                       "A backup, a snapshot of a collection that slept, a snapshot or another copy "
-                      "in a data directory, or a place that could not be listed.") ","
-        JSON_PROPERTY("name", JSON_IS("string"), "Its name or path; for `unread`, the error.") ","
+                      "in a data directory, a place that could not be listed, or a store of "
+                      "backups that could not be told of the erasure.") ","
+        JSON_PROPERTY("name", JSON_IS("string"), "Its name or path, or the error.") ","
         JSON_PROPERTY("where", JSON_IS("string"), "Its process, or the zone of its store.") "}}}"),
 };
 /* clang-format on */
@@ -92,7 +95,7 @@ const struct json_type erasure_receipt_type = {
 
 static const struct json_key erased_keys[] = {
     { JSON_FIELD("deleted", struct documents_erased, deleted),
-      .description = "How many of the documents existed." },
+      .description = "How many of them existed." },
     { JSON_FIELD_POINTER("receipt", struct documents_erased, receipt, erasure_receipt_type),
       .description = "It covers all that was deleted from the collection until now." },
 };
@@ -211,6 +214,11 @@ static void list_stores(struct call *call, struct slice collection, bool are_nod
     const uint64_t cluster = directory_cluster(call_directory(call));
     struct backup_listing all = { .backups_len = 0 };
     struct errbuf why = { 0 };
+    struct untold_stores untold;
+    backups_tell_stores(call->service->config.backups, deadline_ns, &untold);
+    for (size_t i = 0; i < untold.len; i++) {
+        put_holder(w, "untold", slice_from_str(untold.list[i].why.text), untold.list[i].zone);
+    }
     const enum shoal_err rc = backups_list(call->service->config.backups, deadline_ns, call->arena,
                                            &all, &why);
     if (rc != SHOAL_OK || all.warning.code != SHOAL_OK) {
@@ -318,4 +326,17 @@ enum shoal_err erasure_run_also(struct call *call, struct slice collection,
         all->nodes[n] = own->nodes[n].outcome == NODE_CLEAN ? all->nodes[n] : own->nodes[n];
     }
     return rc;
+}
+
+enum shoal_err erasure_tell_stores(struct call *call)
+{
+    struct untold_stores untold = { .len = 0 };
+    if (call->service->config.backups != NULL) {
+        backups_tell_stores(call->service->config.backups, clock_mono_ns(call->ctx.clock) + TELL_NS,
+                            &untold);
+    }
+    for (size_t i = 0; i < untold.len; i++) {
+        TRY(call_warn(call, "a store of backups was not told: %s", untold.list[i].why.text));
+    }
+    return SHOAL_OK;
 }

@@ -30,5 +30,8 @@ SHOAL_MUST_CHECK enum shoal_err erasure_delete_expired(struct call *call, struct
 SHOAL_MUST_CHECK enum shoal_err erasure_run_also(struct call *call, struct slice collection,
                                                  const struct erasure_receipt **receipt,
                                                  bool is_deleted);
+/* For a revocation or an erasure without a receipt: has the stores of backups learn of it now, and
+ * warns of those that do not. SHOAL_ENOMEM. */
+SHOAL_MUST_CHECK enum shoal_err erasure_tell_stores(struct call *call);
 
 #endif

@@ -8,6 +8,7 @@
 #include "server/background/tenant_sweep.h"
 #include "server/catalog/catalog_command.h"
 #include "server/catalog/erased_tenants.h"
+#include "server/directory/protection_log.h"
 #include "server/directory/record_change.h"
 #include "server/directory/vitals.h"
 #include "server/gateway/gateway_config.h"
@@ -204,6 +205,13 @@ static enum shoal_err record_erasure(struct call *call, struct slice name)
                       call->ctx.deadline_ns, &call->why);
 }
 
+static enum shoal_err log_erasure(struct call *call, struct slice name)
+{
+    const struct tenant_text label = owner_store_label(name);
+    return protection_log_tenant(call_directory(call), name, slice_from_str(label.text),
+                                 call->ctx.deadline_ns, &call->why);
+}
+
 /* The sweep has emptied them, and they go last, so that a receipt covers their disks too. */
 static enum shoal_err drop_stores(struct call *call, struct slice tenant)
 {
@@ -240,6 +248,8 @@ static enum shoal_err erase_tenant(struct call *call, const void *request, void 
         TRY(warn_of_unmarked_points(call, t));
     }
     TRY(record_erasure(call, name));
+    /* The first entry is for a restore that runs during the sweep, and the second for a backup. */
+    TRY(log_erasure(call, name));
     TRY(tenant_tombstone_read(call, name, &tombstone));
     TRY(tenant_sweep(call, name, SWEEP_DELETE, &tombstone, &out->sweep));
     const struct name_list *missed = &out->sweep.missed;
@@ -252,7 +262,9 @@ static enum shoal_err erase_tenant(struct call *call, const void *request, void 
         return refuse_unfinished(call, &out->sweep, tenant_tombstone_write(call, name, &tombstone));
     }
     TRY(tenant_tombstone_write(call, name, &tombstone));
-    TRY(r->from_disks ? erasure_run(call, SLICE_LIT(""), &out->receipt) : SHOAL_OK);
+    TRY(log_erasure(call, name));
+    TRY(r->from_disks ? erasure_run(call, SLICE_LIT(""), &out->receipt)
+                      : erasure_tell_stores(call));
     return drop_stores(call, name);
 }
 

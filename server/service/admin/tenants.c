@@ -11,6 +11,7 @@
 #include "server/directory/vitals.h"
 #include "server/gateway/gateway_config.h"
 #include "server/limits/rule_follower.h"
+#include "server/service/admin/erasure.h"
 #include "server/service/admin/tenant_deletion.h"
 #include "server/service/call.h"
 #include "server/service/call_zones.h"
@@ -518,7 +519,8 @@ static enum shoal_err replace_key(void *arg, struct catalog_tenant *t, struct er
 
 static enum shoal_err rotate_key(struct call *call, const void *request, void *reply)
 {
-    return edit_tenant(call, replace_key, request, reply);
+    TRY(edit_tenant(call, replace_key, request, reply));
+    return erasure_tell_stores(call);
 }
 
 const struct handler rotate_key_handler = {
@@ -544,7 +546,8 @@ static enum shoal_err remove_key(void *arg, struct catalog_tenant *t, struct err
 static enum shoal_err revoke_key(struct call *call, const void *request, void *reply)
 {
     *(bool *)reply = true;
-    return edit_tenant(call, remove_key, request, reply);
+    TRY(edit_tenant(call, remove_key, request, reply));
+    return erasure_tell_stores(call);
 }
 
 const struct handler revoke_key_handler = {
