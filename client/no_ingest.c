@@ -20,3 +20,14 @@ int shoal_add(struct shoal *db, const char *collection, const struct shoal_add *
     (void)what;
     return shoal_ingest(db, collection, NULL, event, arg, out, why);
 }
+
+int shoal_mirror(struct shoal *db, const char *collection, const struct shoal_mirror *what,
+                 bool (*event)(void *arg, const struct shoal_ingest_event *event), void *arg,
+                 struct shoal_mirrored *out, char *why)
+{
+    (void)what;
+    if (out != NULL) {
+        *out = (struct shoal_mirrored){ 0 };
+    }
+    return shoal_ingest(db, collection, NULL, event, arg, NULL, why);
+}

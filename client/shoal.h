@@ -501,6 +501,47 @@ struct shoal_deletion {
 int shoal_delete_documents(struct shoal *db, const char *collection,
                            const struct shoal_deletion *deletion, uint64_t *deleted, char *why);
 
+/* --- mirrors -------------------------------------------------------------------------------- */
+
+/* Rows as JSON Lines. Each of `id`, `text` and `title` names a field, or is a template such as
+ * "{name}: {body}". NULL names the field "id", "text" or "title". The other fields of a row become
+ * its metadata, but for "readers". */
+struct shoal_rows {
+    const char *lines;
+    size_t len;
+    const char *id, *text, *title;
+    const char *type; /* of the texts, as in struct shoal_document */
+};
+
+/* It has at most one of `records`, `rows` and `folder`. */
+struct shoal_mirror {
+    const char *set;
+    const struct shoal_document *records; /* with distinct ids */
+    size_t len;
+    const struct shoal_rows *rows;
+    const char *folder; /* Its files get the ids SET/PATH. */
+    /* The source of each row, like its `id`; by default its field "link" or "source". For a folder
+     * it is a template with {path} or {stem}. It may be NULL. */
+    const char *link;
+    const char *include, *exclude; /* for a folder, as in struct shoal_ingest */
+    struct shoal_labels labels;    /* of all rows or files; a row's own win */
+    bool allow_empty;              /* Without any record the whole set is deleted. */
+    const char *shard_key;         /* as in struct shoal_add */
+    uint32_t flags;                /* enum shoal_ingest_flag, or-ed */
+};
+
+struct shoal_mirrored {
+    uint64_t added, replaced, unchanged, deleted;
+    uint64_t failed; /* files of a folder, which are events. Their documents stay. */
+};
+
+/* Makes the set equal to the records: it stores those that have changed, and then deletes the other
+ * documents of the set. A record that cannot be stored ends the call before anything is deleted.
+ * `event` and `out` are as for shoal_ingest(). */
+int shoal_mirror(struct shoal *db, const char *collection, const struct shoal_mirror *what,
+                 bool (*event)(void *arg, const struct shoal_ingest_event *event), void *arg,
+                 struct shoal_mirrored *out, char *why);
+
 #ifdef __cplusplus
 }
 #endif

@@ -27,6 +27,9 @@ struct ingest_file {
     const char *metadata;   /* likewise */
     const char *original;   /* a JSON object for a document in one piece, borrowed; may be NULL */
     struct json_kv members; /* further ones of its document; it may be zeroed */
+    const char *set;        /* borrowed; NULL: the stored one stays */
+    char *moved_from;       /* the id of the document whose readers it gets; may be NULL */
+    bool may_be_empty;      /* Even without any text it has a document. */
     uint64_t bytes;
     int64_t modified_s;     /* for its document; 0: it is not sent */
     int64_t changed_ns;     /* when anything about it changed */

@@ -24,6 +24,9 @@ struct ingest_sums follower__sums(struct follower *f)
         sums.left_out += more.left_out;
         sums.failed += f->config.pass == NULL ? more.failed : 0;
         sums.warned += more.warned;
+        sums.added += more.added;
+        sums.replaced += more.replaced;
+        sums.same += more.same;
     }
     return sums;
 }
@@ -551,6 +554,7 @@ void follower_free(struct follower *f)
     buf_release(&f->unlisted);
     file_watch_release(&f->watch);
     tree_release(&f->tree);
+    follower__forget_checkouts(f);
     cond_release(&f->queued);
     cond_release(&f->changed);
     mutex_release(&f->mutex);

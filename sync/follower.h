@@ -33,9 +33,10 @@ struct follower_root {
     /* "notes" gives ids such as "notes/a.txt", and "" gives "a.txt". A file has it as its id. */
     const char *name;
     /* Only an ingest sets these. Its roots may lie within one another, and the outer come first. */
-    const char *given; /* the path as its caller wrote it; "" for "." */
-    FILE *copy;        /* of a pipe; it is read in the place of `path` */
-    int error;         /* the errno value for a path that leads nowhere */
+    const char *given;   /* what its ids begin with: the set's name, or `written`; "" for "." */
+    const char *written; /* the path as its caller wrote it */
+    FILE *copy;          /* of a pipe; it is read in the place of `path` */
+    int error;           /* the errno value for a path that leads nowhere */
     bool is_folder;
 };
 

@@ -161,7 +161,7 @@ void follower__mark_left_out(struct follower_look *l)
 static const struct tree_entry *any_document(const struct tree_entry *top)
 {
     const struct tree_entry *e = top;
-    while (e != NULL && (!e->has_document || e->is_deleted)) {
+    while (e != NULL && (!e->has_document || e->is_deleted || e->is_trace)) {
         e = tree_next(top, e);
     }
     return e;

@@ -1,9 +1,9 @@
 /* What a pass of an ingest does before and after the look of its turn.
  *
  * It differs from a source in who owns a document. A source owns the ids below its name. An ingest
- * owns nothing: a document belongs to the file that its `source` names, under whatever id. So the
- * id of an entry is here a real path without its first slash, and the entry holds its document's
- * id. Two further forms are no real paths:
+ * owns only its sets (follower_set.c): any other document belongs to the file that its `source`
+ * names, under whatever id. So the id of an entry is here a real path without its first slash, and
+ * the entry holds its document's id. Two further forms are no real paths:
  *
  *     /NAME       a pipe, a path that leads nowhere, or a document without a `source`
  *     PATH//HASH  a second document of one file
@@ -15,6 +15,8 @@
 
 #include "base/hash.h"
 #include "base/mem.h"
+#include "base/scan.h"
+#include "base/scope.h"
 #include "sync/address.h"
 
 #include <errno.h>
@@ -38,13 +40,18 @@ static void path_of(const struct tree_entry *e, char out[PATH_MAX])
     }
 }
 
-/* A file that is only left out keeps its document. */
-static bool is_gone(const struct tree_entry *e)
+static bool is_missing(const struct tree_entry *e)
 {
     char path[PATH_MAX];
     struct stat st;
     path_of(e, path);
-    return !e->is_file && lstat(path, &st) != 0 && (errno == ENOENT || errno == ENOTDIR);
+    return lstat(path, &st) != 0 && (errno == ENOENT || errno == ENOTDIR);
+}
+
+/* A file that is only left out keeps its document. */
+static bool is_gone(const struct tree_entry *e)
+{
+    return !e->is_file && (e->is_double || is_missing(e));
 }
 
 /* The first releases stored no `source`, and ids that begin with the folder as it was given. */
@@ -59,8 +66,26 @@ static void place_by_id(const struct follower *f, const char *id, char key[PATH_
     }
 }
 
-/* Gives the entry of a document. NULL: it has not come from this machine's files. */
-static enum shoal_err place(struct follower *f, const char *id, struct slice source,
+/* Makes the key empty if the document has not come from this machine's files. */
+static void place_by_source(const struct follower *f, const char *id, struct json_value document,
+                            char key[PATH_MAX])
+{
+    const struct slice source = json_string_or(document, "source", "");
+    const struct slice set = json_string_or(document, "set", "");
+    char *path = address_path(source);
+    key[0] = '\0';
+    if (source.len == 0 && set.len == 0) {
+        (void)snprintf(key, PATH_MAX, "/%s", id);
+        place_by_id(f, id, key);
+    } else if (path != NULL && path[1] != '/' &&
+               (follower__set(f) == NULL || set.len == 0 || slice_is(set, follower__set(f)))) {
+        (void)slice_put(key, PATH_MAX, 0, slice_from_str(path + 1));
+    }
+    mem_free(path);
+}
+
+/* Gives the entry of a document, or NULL. */
+static enum shoal_err place(struct follower *f, const char *id, struct json_value document,
                             struct tree_entry **out)
 {
     char key[PATH_MAX];
@@ -69,22 +94,28 @@ static enum shoal_err place(struct follower *f, const char *id, struct slice sou
     if (*out != NULL && (*out)->is_file) {
         return SHOAL_OK;
     }
-    char *path = address_path(source);
-    if (source.len == 0) {
-        place_by_id(f, id, key);
-    } else if (path != NULL && path[1] != '/') {
-        (void)slice_put(key, sizeof(key), 0, slice_from_str(path + 1));
-    } else {
-        key[0] = '\0';
+    const bool is_by_name = follower__place_by_name(f, document, key);
+    if (!is_by_name) {
+        place_by_source(f, id, document, key);
     }
-    mem_free(path);
-    struct tree_entry *e = key[0] == '\0' ? NULL : tree_add(&f->tree, slice_from_str(key));
-    if (e != NULL && e->has_document && strcmp(e->document, id) != 0) {
+    *out = NULL;
+    if (key[0] == '\0') {
+        return SHOAL_OK;
+    }
+    struct tree_entry *e = tree_add(&f->tree, slice_from_str(key));
+    TRY_ALLOC(e);
+    char path[PATH_MAX];
+    const bool is_misnamed = follower__set(f) != NULL && !is_by_name && key[0] != '/' &&
+                             !follower__path_in_set(f->config.roots, id, path);
+    if (is_misnamed || (e->has_document && strcmp(e->document, id) != 0)) {
+        const bool is_double = is_misnamed || e->is_by_name;
         (void)snprintf(key, sizeof(key), "%s//%" PRIx64, e->id, hash64(id, strlen(id)));
-        e = tree_add(&f->tree, slice_from_str(key));
+        TRY_ALLOC(e = tree_add(&f->tree, slice_from_str(key)));
+        e->is_double = is_double;
     }
+    e->is_by_name = e->is_by_name || is_by_name;
     *out = e;
-    return e == NULL && key[0] != '\0' ? SHOAL_ENOMEM : SHOAL_OK;
+    return SHOAL_OK;
 }
 
 static enum shoal_err set_document_id(struct tree_entry *e, const char *id)
@@ -98,13 +129,33 @@ static enum shoal_err set_document_id(struct tree_entry *e, const char *id)
 static void note_holder(struct follower *f, const char *id, struct tree_entry *holder,
                         bool has_source)
 {
+    char path[PATH_MAX];
     char real[PATH_MAX];
-    const bool is_asked = f->tree.queues[QUEUE_FOUND].len > 0 && realpath(id, real) != NULL;
+    const bool is_in_set = follower__set(f) != NULL &&
+                           follower__path_in_set(f->config.roots, id, path);
+    const bool is_asked = f->tree.queues[QUEUE_FOUND].len > 0 &&
+                          realpath(is_in_set ? path : id, real) != NULL;
     struct tree_entry *e = is_asked ? tree_find(&f->tree, slice_from_str(real + 1)) : NULL;
     if (e != NULL && e != holder && e->queue == QUEUE_FOUND && strcmp(e->given, id) == 0) {
-        e->is_id_taken = holder == NULL || (has_source && !is_gone(holder));
+        e->is_id_taken = holder == NULL || (has_source && !holder->is_trace && !is_gone(holder));
         e->predecessor = e->is_id_taken ? NULL : holder;
     }
+}
+
+/* A document is stored again if it has the source of another checkout, or lacks its set. */
+static enum shoal_err check_place(const struct follower *f, struct tree_entry *e,
+                                  struct json_value document)
+{
+    const char *set = follower__set(f);
+    const struct slice stored = json_string_or(document, "source", "");
+    if (set == NULL && (!e->is_by_name || !line_begins(stored, "file://"))) {
+        return SHOAL_OK;
+    }
+    SCOPED(mem_free) char *source = follower__source(f, e);
+    TRY_ALLOC(source);
+    e->is_outdated = e->is_outdated || !slice_is(stored, source) ||
+                     (set != NULL && !slice_is(json_string_or(document, "set", ""), set));
+    return SHOAL_OK;
 }
 
 static enum shoal_err take_document(void *follower, struct json_value document)
@@ -114,11 +165,13 @@ static enum shoal_err take_document(void *follower, struct json_value document)
     struct tree_entry *e = NULL;
     const struct slice source = json_string_or(document, "source", "");
     (void)slice_put(id, sizeof(id), 0, json_string_or(document, "id", ""));
-    TRY(place(f, id, source, &e));
+    TRY(place(f, id, document, &e));
     if (e != NULL) {
         TRY(set_document_id(e, id));
         follower__take_document(f, e, document);
-        e->is_outdated = follower__is_read_better(f, document);
+        e->has_better_reader = !e->is_trace && follower__is_read_better(f, document);
+        e->is_outdated = e->is_outdated || e->has_better_reader;
+        TRY(check_place(f, e, document));
     }
     note_holder(f, id, e, source.len > 0);
     if (e != NULL && !e->is_file && f->looks > 0) { /* The first look is still to sweep others. */
@@ -136,14 +189,17 @@ static void begin_filter(struct json_writer *w, struct buf *filter)
 }
 
 /* Ends and releases the filter, and takes the documents that it selects. */
-static enum shoal_err ask(struct follower *f, struct json_writer *w, struct errbuf *why)
+static enum shoal_err ask(struct follower *f, struct json_writer *w, bool with_traces,
+                          struct errbuf *why)
 {
+    const struct document_store *store = f->config.store;
     json_end_array(w);
     json_end_object(w);
-    const enum shoal_err rc = w->out->failed != SHOAL_OK || !f->has_collection
-                                  ? w->out->failed
-                                  : stored_list(f->config.store, "filter", buf_slice(w->out),
-                                                take_document, f, why);
+    const struct slice filter = buf_slice(w->out);
+    const enum shoal_err rc = w->out->failed != SHOAL_OK || !f->has_collection ? w->out->failed
+                              : with_traces
+                                  ? stored_list_with_traces(store, filter, take_document, f, why)
+                                  : stored_list(store, "filter", filter, take_document, f, why);
     buf_release(w->out);
     return rc;
 }
@@ -183,7 +239,8 @@ enum shoal_err follower__begin_pass(struct follower *f, struct errbuf *why)
     }
     if (rc == SHOAL_OK && has_folders) {
         mutex_lock(&f->mutex);
-        rc = ask(f, &w, why);
+        rc = f->has_collection ? follower__load_sets(f, take_document, why) : SHOAL_OK;
+        rc = rc == SHOAL_OK ? ask(f, &w, false, why) : rc;
         mutex_unlock(&f->mutex);
     }
     buf_release(&filter);
@@ -195,13 +252,14 @@ enum entry_key { KEY_DOCUMENT, KEY_SOURCE, KEY_HASH, KEYS };
 static void put_values(const struct follower *f, struct json_writer *w, enum entry_key key,
                        const struct tree_entry *e)
 {
-    char hash[17];
+    char hash[sizeof(STORE_TRACE) + 16];
     if (key == KEY_DOCUMENT) {
         json_put_str(w, e->document != NULL ? e->document : e->given);
         json_put_str(w, e->given != NULL ? e->given : e->document);
     } else if (key == KEY_HASH) {
-        (void)snprintf(hash, sizeof(hash), "%016" PRIx64, e->stamp.hash);
+        (void)snprintf(hash, sizeof(hash), STORE_TRACE "%016" PRIx64, e->stamp.hash);
         json_put_str(w, hash);
+        json_put_str(w, hash + strlen(STORE_TRACE));
     } else {
         char *address = follower__address(f, e->root, e->id);
         json_put_str(w, address == NULL ? "" : address);
@@ -231,7 +289,7 @@ static enum shoal_err ask_about(struct follower *f, struct tree_entry *const *en
         json_end_object(&w);
         json_end_object(&w);
     }
-    return ask(f, &w, why);
+    return ask(f, &w, true, why);
 }
 
 /* Others may have changed the collection since an earlier pass, so its knowledge does not count. */
@@ -261,7 +319,8 @@ static enum shoal_err choose_id(struct follower *f, struct tree_entry *e)
     struct tree_entry *before = e->predecessor;
     const bool is_taken = e->is_id_taken;
     e->predecessor = NULL;
-    e->is_id_taken = false;
+    /* The ids of a set are fixed, so its file fails instead. */
+    e->is_id_taken = is_taken && !e->has_document && follower__set(f) != NULL;
     if (e->has_document) {
         return SHOAL_OK;
     }
@@ -270,6 +329,7 @@ static enum shoal_err choose_id(struct follower *f, struct tree_entry *e)
         e->stored_hash = had_no_source ? before->stored_hash : 0;
         e->has_original = before->has_original;
         e->is_outdated = before->is_outdated;
+        e->has_better_reader = before->has_better_reader;
         tree_set_document(&f->tree, before, false);
         tree_set_document(&f->tree, e, true);
     }
@@ -329,7 +389,8 @@ static enum shoal_err queue_found(struct follower *f)
         e = list[i];
         const bool is_due = follower__need(f, e) != QUEUE_NONE;
         f->sums.unchanged += !is_due;
-        f->sums.outdated += e->has_document && e->is_outdated && e->stamp.hash == e->stored_hash;
+        f->sums.outdated += e->has_document && e->is_outdated && e->has_better_reader &&
+                            e->stamp.hash == e->stored_hash;
         e->is_outdated = is_due; /* One that only lacks its original is stored again too. */
         e->turn = f->turn;
         tree_enqueue(&f->tree, e, is_due ? QUEUE_URGENT : QUEUE_NONE);
@@ -340,25 +401,6 @@ static enum shoal_err queue_found(struct follower *f)
     mem_free((void *)list);
     return SHOAL_OK;
 }
-
-static enum shoal_err store_found(struct follower *f, struct errbuf *why)
-{
-    struct tree_entry *e = tree_first(&f->tree, QUEUE_FOUND);
-    for (; e != NULL && !f->is_stopped; e = TAILQ_NEXT(e, queued)) {
-        e->stamp.hash = follower__hash(f, e);
-    }
-    enum shoal_err rc = f->is_stopped ? SHOAL_ECANCELED : ask_about_queue(f, QUEUE_FOUND, why);
-    e = tree_first(&f->tree, QUEUE_FOUND);
-    for (; e != NULL && rc == SHOAL_OK; e = TAILQ_NEXT(e, queued)) {
-        rc = choose_id(f, e);
-    }
-    rc = rc == SHOAL_OK ? set_readers(f, why) : rc;
-    rc = rc == SHOAL_OK ? queue_found(f) : rc;
-    return rc == SHOAL_OK && f->tree.queues[QUEUE_URGENT].len > 0 ? follower__round(f->workers, why)
-                                                                  : rc;
-}
-
-/* --- what is gone ----------------------------------------------------------------------------- */
 
 /* Takes out of the queue what is only left out, or lies in a folder that has failed. */
 static void spare_present(struct follower *f)
@@ -374,6 +416,27 @@ static void spare_present(struct follower *f)
         }
     }
 }
+
+static enum shoal_err store_found(struct follower *f, struct errbuf *why)
+{
+    struct tree_entry *e = tree_first(&f->tree, QUEUE_FOUND);
+    for (; e != NULL && !f->is_stopped; e = TAILQ_NEXT(e, queued)) {
+        e->stamp.hash = follower__hash(f, e);
+    }
+    enum shoal_err rc = f->is_stopped ? SHOAL_ECANCELED : ask_about_queue(f, QUEUE_FOUND, why);
+    e = tree_first(&f->tree, QUEUE_FOUND);
+    for (; e != NULL && rc == SHOAL_OK; e = TAILQ_NEXT(e, queued)) {
+        rc = choose_id(f, e);
+    }
+    spare_present(f);
+    rc = rc == SHOAL_OK ? follower__find_moves(f) : rc;
+    rc = rc == SHOAL_OK ? set_readers(f, why) : rc;
+    rc = rc == SHOAL_OK ? queue_found(f) : rc;
+    return rc == SHOAL_OK && f->tree.queues[QUEUE_URGENT].len > 0 ? follower__round(f->workers, why)
+                                                                  : rc;
+}
+
+/* --- what is gone ----------------------------------------------------------------------------- */
 
 /* The look has found the empty mount points, except within the folders that are left out. */
 static bool is_removable(const struct follower *f, const struct tree_entry *e)
@@ -398,7 +461,10 @@ static void name_kept(struct follower *f)
 {
     struct tree_entry *e = tree_first(&f->tree, QUEUE_GONE);
     for (; e != NULL; e = TAILQ_NEXT(e, queued)) {
-        if (e->has_document && !is_removable(f, e)) {
+        /* A double stays until the file has its other document. */
+        if (e->is_trace || (e->is_double && !e->parent->parent->has_document && !is_missing(e))) {
+            tree_set_document(&f->tree, e, false);
+        } else if (e->has_document && !is_removable(f, e)) {
             follower__tell(
                 f, (struct ingest_event){ .kind = INGEST_GONE,
                                           .path = e->document,
@@ -406,6 +472,17 @@ static void name_kept(struct follower *f)
             tree_set_document(&f->tree, e, false);
         }
     }
+}
+
+/* A checkout that has failed may have left only hidden files or folders. */
+static enum shoal_err check_not_empty(const struct follower *f, struct errbuf *why)
+{
+    const struct ingest_config *c = f->config.pass;
+    return c->set == NULL || c->allows_empty || c->watches || f->tree.queues[QUEUE_FOUND].len > 0
+               ? SHOAL_OK
+               : err_set(why, SHOAL_EINVAL,
+                         "%s has no files; to delete the whole set, allow an empty input",
+                         f->config.roots->written);
 }
 
 /* Removals come last, so that a file that was moved reuses its vectors. */
@@ -421,6 +498,7 @@ enum shoal_err follower__end_pass(struct follower *f, struct errbuf *why)
     if (f->turn > 1 && f->tree.queues[QUEUE_FOUND].len + f->tree.queues[QUEUE_GONE].len > 0) {
         rc = store->find(store, &f->has_collection, why);
     }
+    rc = rc == SHOAL_OK ? check_not_empty(f, why) : rc;
     rc = rc == SHOAL_OK ? ask_about_queue(f, QUEUE_GONE, why) : rc;
     rc = rc == SHOAL_OK ? store_found(f, why) : rc;
     if (rc == SHOAL_OK) {

@@ -67,6 +67,15 @@ struct follower_worker {
     struct errbuf problem;
 };
 
+/* Another folder from which documents with the ids of a root have come. */
+struct follower_checkout {
+    const struct follower_root *root;
+    char *path;                 /* empty: not known, since they have links */
+    uint64_t documents, shared; /* all of them; those whose files the root has too */
+    bool has_same_file;
+    bool is_replaced;
+};
+
 struct follower {
     /* immutable */
     struct follower_config config;
@@ -87,6 +96,8 @@ struct follower {
     struct conversions conversions; /* for the thread of the turns */
     bool knows_languages;           /* This load has asked for them. */
     bool has_collection;
+    struct follower_checkout *checkouts;
+    size_t checkouts_len, checkouts_cap;
     bool sets_readers;     /* The next turn gives the stored documents the pass's labels. */
     uint64_t looks;        /* that have begun */
     uint64_t rule_changes; /* Each ends a periodic look, whose patterns are old then. */
@@ -202,6 +213,31 @@ SHOAL_MUST_CHECK enum shoal_err follower__fetch(const struct follower *f, const 
 /* These are the steps of an ingest before and after its look. */
 SHOAL_MUST_CHECK enum shoal_err follower__begin_pass(struct follower *f, struct errbuf *why);
 SHOAL_MUST_CHECK enum shoal_err follower__end_pass(struct follower *f, struct errbuf *why);
+
+/* --- follower_set.c --------------------------------------------------------------------------- */
+
+/* Checks the `set` and the `link` of an ingest. SHOAL_EINVAL. */
+SHOAL_MUST_CHECK enum shoal_err follower__check_set(const struct ingest_config *c,
+                                                    const struct follower_root *roots,
+                                                    struct errbuf *why);
+/* Returns the set that the files are stored in, or NULL. */
+const char *follower__set(const struct follower *f);
+/* Returns the `source` that an entry's document should have; mem_free. NULL: out of memory. */
+char *follower__source(const struct follower *f, const struct tree_entry *e);
+/* Gives the path that an id of the root's set stands for. False: it is no such id. */
+bool follower__path_in_set(const struct follower_root *root, const char *id, char out[PATH_MAX]);
+/* Locked. Takes the documents that belong to the folders by their names. */
+SHOAL_MUST_CHECK enum shoal_err follower__load_sets(struct follower *f, stored_take_fn *take,
+                                                    struct errbuf *why);
+/* Gives the id of the entry to which an item of the list of documents belongs by its name. False:
+ * it does not belong to a folder that way. */
+bool follower__place_by_name(struct follower *f, struct json_value document, char key[PATH_MAX]);
+void follower__forget_checkouts(struct follower *f);
+
+/* --- follower_moves.c ------------------------------------------------------------------------- */
+
+/* Locked. Sets `moved_from` for the files of QUEUE_FOUND that were others before. SHOAL_ENOMEM. */
+SHOAL_MUST_CHECK enum shoal_err follower__find_moves(struct follower *f);
 
 /* --- follower_stored.c ------------------------------------------------------------------------ */
 

@@ -60,6 +60,9 @@ bool follower__is_read_better(struct follower *f, struct json_value document)
 {
     char reader[READER_BYTES_MAX];
     const char *ocr = extract_ocr(f->config.ocr);
+    if (json_u64_or(document, "size", 1) == 0) {
+        return false; /* An empty file has no reader. */
+    }
     (void)slice_put(reader, sizeof(reader), 0, json_string_or(document, "reader", ""));
     const struct slice id = json_string_or(document, "id", "");
     const struct slice mark = conversions_find(&f->conversions, f->config.store, id, id,
@@ -80,12 +83,15 @@ bool follower__is_read_better(struct follower *f, struct json_value document)
 void follower__take_document(struct follower *f, struct tree_entry *e, struct json_value document)
 {
     char hash[32];
-    struct json_value original;
+    struct json_value member;
     (void)slice_put(hash, sizeof(hash), 0, json_string_or(document, "hash", ""));
     e->loaded = f->turn;
-    e->stored_hash = strtoull(hash, NULL, 16);
+    e->is_trace = f->config.pass != NULL && strncmp(hash, STORE_TRACE, strlen(STORE_TRACE)) == 0;
+    e->stored_hash = strtoull(hash + (e->is_trace ? strlen(STORE_TRACE) : 0), NULL, 16);
+    e->is_closed = json_get(document, "readers", &member);
+    e->is_outdated = e->is_trace || json_is_true(document, "chunking_changed");
     e->stored_s = stored_time(document);
-    e->has_original = json_get(document, "file", &original);
+    e->has_original = json_get(document, "file", &member);
     tree_set_document(&f->tree, e, true);
 }
 
@@ -102,7 +108,7 @@ static enum shoal_err take_document(void *arg, struct json_value v)
     const bool is_own = rc == SHOAL_OK && (is_of_file || f->config.owns_collection);
     if (is_own && e->job == NULL && e->loaded < f->turn) {
         follower__take_document(f, e, v);
-        e->is_outdated = is_read_better || !is_of_file;
+        e->is_outdated = e->is_outdated || is_read_better || !is_of_file;
         tree_set_bytes(&f->tree, e, json_u64_or(v, "size", 0));
     } else if (rc == SHOAL_OK && !is_own) {
         (void)tree_prune(&f->tree, e);
@@ -192,7 +198,10 @@ static enum shoal_err remove_first(struct follower *f, const char *const *ids, s
         }
     }
     mutex_unlock(&f->mutex);
-    rc = stored_change(f->config.store, STORE_DELETE, own, own_len, NULL, &removed, why);
+    /* The server remembers the readers of a source's files (rag/background/source_marks.h). */
+    rc = f->config.pass != NULL
+             ? stored_remove_files(f->config.store, own, own_len, &removed, why)
+             : stored_change(f->config.store, STORE_DELETE, own, own_len, NULL, &removed, why);
     mutex_lock(&f->mutex);
     f->sums.removed += removed;
     for (size_t i = 0; i < len && rc == SHOAL_OK; i++) {

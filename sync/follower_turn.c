@@ -3,6 +3,7 @@
 #include "sync/follower_private.h"
 
 #include "base/mem.h"
+#include "base/scope.h"
 
 #include <stdlib.h>
 
@@ -191,6 +192,7 @@ static enum shoal_err find_renamed(struct follower *f)
 {
     struct file_tree *t = &f->tree;
     const bool is_local = f->config.origin == NULL;
+    SCOPED(mem_free)
     struct gone_document *gone = mem_array(t->queues[QUEUE_GONE].len + 1, sizeof(*gone));
     size_t len = 0;
     if (gone == NULL) {
@@ -201,6 +203,14 @@ static enum shoal_err find_renamed(struct follower *f)
         gone[len++] = (struct gone_document){ e->bytes, hash, e, false };
     }
     qsort(gone, len, sizeof(*gone), compare_contents);
+    for (struct tree_entry *e = tree_first(t, QUEUE_FOUND); e != NULL; e = TAILQ_NEXT(e, queued)) {
+        const struct gone_document key = { .bytes = e->bytes };
+        if (!f->is_stopped && e->stamp.hash == 0 && follower__need(f, e) == QUEUE_BULK &&
+            bsearch(&key, gone, len, sizeof(key), compare_sizes) != NULL) {
+            e->stamp.hash = follower__hash(f, e);
+        }
+    }
+    TRY(follower__find_moves(f));
     for (struct tree_entry *e = tree_first(t, QUEUE_FOUND), *next; e != NULL; e = next) {
         struct gone_document key = { .bytes = e->bytes };
         next = TAILQ_NEXT(e, queued);
@@ -208,7 +218,7 @@ static enum shoal_err find_renamed(struct follower *f)
             bsearch(&key, gone, len, sizeof(key), compare_sizes) == NULL) {
             continue;
         }
-        key.hash = (is_local ? follower__hash(f, e) : 0) ^ audience_of(f, e);
+        key.hash = (is_local ? e->stamp.hash : 0) ^ audience_of(f, e);
         struct gone_document *same = bsearch(&key, gone, len, sizeof(key), compare_contents);
         if (same != NULL) {
             same->is_renamed = true;
@@ -222,7 +232,6 @@ static enum shoal_err find_renamed(struct follower *f)
             enqueue(f, gone[i].entry, QUEUE_RENAMED);
         }
     }
-    mem_free(gone);
     return f->is_stopped ? SHOAL_ECANCELED : SHOAL_OK;
 }
 

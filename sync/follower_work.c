@@ -4,6 +4,7 @@
 #include "sync/follower_private.h"
 
 #include "base/mem.h"
+#include "base/scope.h"
 #include "sync/read.h"
 
 #include <errno.h>
@@ -216,6 +217,7 @@ static void release_file(struct ingest_file *file)
     mem_free(file->path);
     mem_free(file->address);
     mem_free(file->id);
+    mem_free(file->moved_from);
 }
 
 static bool take_job(struct follower_worker *w, struct tree_entry *e)
@@ -225,12 +227,15 @@ static bool take_job(struct follower_worker *w, struct tree_entry *e)
     file->path = mem_strdup(e->id);
     file->name = e->given != NULL ? e->given : file->path;
     file->id = follower__document(f, e);
-    file->address = e->root->copy != NULL ? NULL : follower__address(f, e->root, e->id);
+    file->address = e->root->copy != NULL ? NULL : follower__source(f, e);
+    file->set = follower__set(f);
+    file->moved_from = e->moved_from == NULL ? NULL : mem_strdup(e->moved_from);
     file->readers = f->config.pass == NULL ? NULL : f->config.pass->readers;
     /* A stored document has got them already, and keeps its other fields. */
     file->metadata = f->config.pass == NULL || e->has_document ? NULL : f->config.pass->metadata;
     if (file->path == NULL || file->id == NULL ||
-        (file->address == NULL && e->root->copy == NULL)) {
+        (file->address == NULL && e->root->copy == NULL) ||
+        (file->moved_from == NULL && e->moved_from != NULL)) {
         release_file(file);
         return false;
     }
@@ -238,6 +243,7 @@ static bool take_job(struct follower_worker *w, struct tree_entry *e)
     file->modified_s = e->modified_s;
     file->is_named = strcmp(e->id, e->root->name) == 0;
     file->was_stored = e->has_document;
+    file->may_be_empty = e->has_document || file->moved_from != NULL || file->readers != NULL;
     file->needs_ocr = w->queue == QUEUE_SCANS;
     file->is_settled = file->needs_original = w->queue == QUEUE_ORIGINALS;
     if (e->stamp.hash != 0) {
@@ -251,7 +257,8 @@ static bool take_job(struct follower_worker *w, struct tree_entry *e)
                                      .version = e->stamp.version,
                                      .stored_hash = e->stored_hash,
                                      .is_urgent = w->queue == QUEUE_URGENT,
-                                     .is_outdated = e->is_outdated };
+                                     .is_outdated = e->is_outdated,
+                                     .is_foreign = e->is_id_taken };
     w->bytes += e->bytes;
     tree_enqueue(&f->tree, e, QUEUE_NONE);
     return true;
@@ -319,8 +326,9 @@ static void take_outcome(struct follower_worker *w, struct tree_entry *e,
         e->stamp.outcome = file->chunks > 0 ? STAMP_TEXT : STAMP_NO_TEXT;
         e->stored_hash = e->stamp.hash;
         e->has_original = !file->needs_original;
-        e->is_outdated = false;
-        tree_set_document(t, e, file->chunks > 0);
+        e->is_outdated = e->is_trace = false;
+        tree_set_document(t, e, file->chunks > 0 || file->may_be_empty);
+        mem_free(TAKE(e->moved_from));
     }
 }
 

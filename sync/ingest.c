@@ -62,6 +62,8 @@ static enum shoal_err make_root(struct ingest *in, const char *path, struct foll
     root->name = kept == NULL ? NULL : kept + 1;
     root->is_folder = has_place && S_ISDIR(st.st_mode);
     path = has_place ? without_dots(path) : path;
+    root->written = path;
+    path = in->config.set != NULL && root->is_folder ? in->config.set : path;
     root->given = root->is_folder && strcmp(path, ".") == 0 ? "" : path;
     return kept == NULL ? SHOAL_ENOMEM : SHOAL_OK;
 }
@@ -79,7 +81,7 @@ static int compare_roots(const void *a, const void *b)
 static bool has_moved(const struct follower_root *root)
 {
     char real[PATH_MAX];
-    return root->copy == NULL && realpath(root->given, real) != NULL &&
+    return root->copy == NULL && realpath(root->written, real) != NULL &&
            strcmp(real, root->path) != 0;
 }
 
@@ -97,6 +99,7 @@ static enum shoal_err open_follower(struct ingest *in, struct errbuf *why)
             return SHOAL_ENOMEM;
         }
     }
+    TRY(follower__check_set(c, in->roots, why));
     qsort(in->roots, c->paths_len, sizeof(*in->roots), compare_roots);
     const struct follower_config config = { .store = c->store,
                                             .roots = in->roots,

@@ -7,7 +7,8 @@
  *
  * A document's id is the path as it was given, without "./" before it; a file that is stored
  * already keeps its id, whatever way leads to it now. In a folder, a link to another folder is not
- * followed. A file that several paths or links lead to is one file.
+ * followed. A file that several paths or links lead to is one file. With `sync`, a folder also
+ * takes the place of an earlier checkout (follower_set.c).
  *
  * Threads: one. */
 #ifndef SHOAL_SYNC_INGEST_H
@@ -29,8 +30,11 @@ struct ingest_config {
     const char *ocr;               /* as in struct extract_source */
     const char *readers;           /* of all the files, as JSON; NULL: those that are stored stay */
     const char *metadata;          /* a JSON object whose fields all files get; may be NULL */
-    bool sync;                     /* removes the documents whose files are gone from the folders */
-    bool allows_empty;   /* does that also for a folder that looks like an empty mount point */
+    /* These two need `sync`, and one folder as the only path. They may be NULL. */
+    const char *set;   /* The folder becomes this set, whose name stands for its path in the ids. */
+    const char *link;  /* a template (template.h) for each `source`, with {path} and {stem} */
+    bool sync;         /* removes the documents whose files are gone from the folders */
+    bool allows_empty; /* does that also for a folder that looks like an empty mount point */
     bool keep_originals; /* sends the bytes of each file too, for the collection to keep */
     bool watches;        /* ingest_await() is going to be called. */
     /* Any thread calls it, one call at a time. False cancels the pass. It may be NULL. */

@@ -120,14 +120,18 @@ static enum shoal_err on_part(void *arg, const struct extract_part *part, struct
         buf_release(&text.original);
         return rc;
     }
+    struct extract_part sent = *part;
+    memcpy(text.hash, r->file->hash, sizeof(text.hash));
     if (part->is_last && has_changed(r)) {
+        /* All parts must have one hash. A document without a reader is read again all the same. */
+        sent.reader.len = text.is_part ? 0 : sent.reader.len;
         (void)snprintf(r->file->hash, sizeof(r->file->hash), READ_HASH_CHANGING);
         buf_reset(&text.original);
         report_note(r->sender->report, r->file->path,
                     "it changed while it was read; the next run reads it again");
     }
     r->has_sent = true;
-    r->is_stopped = !sender_add(r->sender, &text, part);
+    r->is_stopped = !sender_add(r->sender, &text, &sent);
     return r->is_stopped ? SHOAL_ECANCELED : SHOAL_OK;
 }
 

@@ -121,8 +121,11 @@ void report_progress(struct ingest_report *r, struct ingest_event *event)
     tell(r, event);
 }
 
-void report_stored(struct ingest_report *r, size_t chunks)
+void report_stored(struct ingest_report *r, size_t chunks, struct slice status)
 {
+    count(r, &r->sums.added, slice_is(status, "added"));
+    count(r, &r->sums.replaced, slice_is(status, "replaced"));
+    count(r, &r->sums.same, slice_is(status, "unchanged"));
     count(r, chunks > 0 ? &r->sums.stored : &r->sums.empty, 1);
     count(r, &r->sums.chunks, chunks);
 }

@@ -16,6 +16,7 @@ struct ingest_sums {
     uint64_t stored, chunks, unchanged, empty, left_out, failed, gone, removed;
     uint64_t warned;   /* files of which something was not read */
     uint64_t outdated; /* files that have not changed, and are read again by a better reader */
+    uint64_t added, replaced, same; /* what the server has made of the files that were sent */
 };
 
 enum ingest_event_kind {
@@ -75,7 +76,8 @@ void report_note_of(struct ingest_report *r, enum ingest_note note, const char *
                     const char *text);
 /* The warnings of a file's reader, a line each. They become notes that begin with "warning: ". */
 void report_warnings(struct ingest_report *r, const char *path, struct slice warnings);
-void report_stored(struct ingest_report *r, size_t chunks);
+/* `status` is that of the server's reply. */
+void report_stored(struct ingest_report *r, size_t chunks, struct slice status);
 void report_unchanged(struct ingest_report *r);
 /* Of the event only what belongs to INGEST_PROGRESS has to be set. */
 void report_progress(struct ingest_report *r, struct ingest_event *event);

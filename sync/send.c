@@ -2,6 +2,7 @@
 
 #include "base/err_json.h"
 #include "base/json/json_literal.h"
+#include "base/order.h"
 #include "base/patience.h"
 #include "base/point/backlog_member.h"
 #include "base/scope.h"
@@ -19,6 +20,8 @@
 #define AWAIT_LONGEST_NS (2 * NS_PER_S)
 /* So many bytes that are only stored weigh as much in a batch as one that is embedded. */
 #define STORED_BYTES_WEIGHT 4
+/* A grown batch should be embedded in about this time. */
+#define GROWN_MS 8000
 
 /* --- progress ------------------------------------------------------------------------------- */
 
@@ -95,6 +98,8 @@ static struct buf print_body(struct sender *s, const struct send_text *const *te
     json_end_array(&w);
     files += look(s).files_done;
     JSON_ADD(&w, KV_IF(!s->to->is_strict, KV_BOOL("skip_errors", true)),
+             KV_IF(s->to->set != NULL, KV("set", s->to->set)),
+             KV_IF(s->to->set != NULL, KV_BOOL("more", true)),
              KV_IF(defers, KV_BOOL("defer", true)),
              KV_IF(s->to->reuse_from != NULL, KV("reuse_from", s->to->reuse_from)),
              KV_IF(tells, KV("files_done", files)), KV_IF(tells, KV("files_total", s->files_total)),
@@ -128,7 +133,9 @@ static void warn_of_tail(struct sender *s, const struct ingest_file *file)
 static void take_result(struct sender *s, const struct send_text *t, struct json_value v)
 {
     struct ingest_file *file = t->file;
-    const struct slice error = json_string_or(v, "error", "");
+    /* A new file without text is no failure. It gets no document. */
+    const bool is_blank = err_detail_of(v).cause == ERR_CAUSE_NO_TEXT;
+    const struct slice error = is_blank ? SLICE_LIT("") : json_string_or(v, "error", "");
     if (t->kind == SEND_ORIGINAL || (t->kind == SEND_COPY && error.len > 0)) {
         return;
     }
@@ -171,11 +178,11 @@ static void take_result(struct sender *s, const struct send_text *t, struct json
         warn_of_tail(s, file);
         if (file->chunks == 0 && file->was_stored) {
             report_note_of(s->report, NOTE_NO_TEXT, file->path,
-                           "it has no text any more, so its document was removed");
+                           "it has no text any more, so its document is empty");
         } else if (file->chunks == 0 && file->bytes > 0 && t->warnings.len == 0) {
             report_note_of(s->report, NOTE_NO_TEXT, file->path, "it has no text");
         }
-        report_stored(s->report, file->chunks);
+        report_stored(s->report, file->chunks, json_string_or(v, "status", ""));
         file->is_settled = true;
     }
     advance(s, file, t->text.len, chunks, t->is_last || file->is_refused);
@@ -292,6 +299,23 @@ static enum shoal_err await_vectors(struct sender *s, const struct send_text *co
     return SHOAL_OK;
 }
 
+/* Only what was embedded tells the speed: unchanged texts are quick, and the next may be new. */
+static void grow_batches(struct sender *s, const struct send_text *const *texts, size_t len,
+                         struct json_value reply, uint64_t took_ms)
+{
+    struct json_value v;
+    uint64_t bytes = 0;
+    size_t i = 0;
+    if (json_u64_or(reply, "tokens", 0) == 0 || !json_get(reply, "documents", &v)) {
+        return;
+    }
+    for (struct json_iter it = json_iter(v); i < len && json_next(&it, NULL, &v); i++) {
+        bytes += slice_is(json_string_or(v, "status", ""), "unchanged") ? 0 : texts[i]->text.len;
+    }
+    bytes = bytes * GROWN_MS / max_u64(took_ms, 1);
+    s->grown_bytes = min_u64(max_u64(bytes, SEND_BYTES_MAX), SEND_DEFERRED_BYTES_MAX);
+}
+
 static enum shoal_err call(struct sender *s, const struct send_text *const *texts, size_t len,
                            bool awaits, struct errbuf *why)
 {
@@ -299,9 +323,12 @@ static enum shoal_err call(struct sender *s, const struct send_text *const *text
     struct json_value reply;
     struct buf body = print_body(s, texts, len, s->to->defers || awaits);
     err_clear(why);
-    const enum shoal_err rc = s->to->call(s->to, STORE_PUT, &body, &doc, &reply, why);
+    const uint64_t begin_ms = clock_mono_ms(s->to->clock);
+    const enum shoal_err rc = s->to->call(s->to, s->to->set != NULL ? STORE_MIRROR : STORE_PUT,
+                                          &body, &doc, &reply, why);
     buf_release(&body);
     TRY(rc);
+    grow_batches(s, texts, len, reply, clock_mono_ms(s->to->clock) - begin_ms);
     if (awaits) {
         TRY(await_vectors(s, texts, len, json_u64_or(reply, "pending", 0), why));
     }
@@ -314,7 +341,10 @@ static enum shoal_err call_or_defer(struct sender *s, const struct send_text *co
                                     size_t len, struct errbuf *why)
 {
     const bool may_defer = s->to->wait_ms > 0 && !s->to->defers && len > 0;
-    const bool is_long = may_defer && s->to->is_strict && texts[len - 1]->text.len > SEND_BYTES_MAX;
+    bool is_long = false;
+    for (size_t i = 0; may_defer && s->to->is_strict && i < len; i++) {
+        is_long = is_long || texts[i]->text.len > SEND_BYTES_MAX;
+    }
     const enum shoal_err rc = is_long ? SHOAL_ETIMEOUT : call(s, texts, len, false, why);
     return rc == SHOAL_ETIMEOUT && may_defer ? call(s, texts, len, true, why) : rc;
 }
@@ -340,6 +370,25 @@ static enum shoal_err call_unless_withdrawn(struct sender *s, const struct send_
     return rc;
 }
 
+static size_t weight_of(const struct send_text *t)
+{
+    const size_t stored = slice_from_str(t->file->metadata).len +
+                          slice_from_str(t->file->original).len +
+                          slice_from_str(t->file->readers).len;
+    return t->text.len + t->original.len + stored / STORED_BYTES_WEIGHT;
+}
+
+/* A limit of the collection or the caller may admit only smaller batches. The last text of any
+ * batch may exceed its bytes. */
+static bool is_grown(const struct sender *s, const struct send_text *texts, size_t len)
+{
+    size_t bytes = 0;
+    for (size_t i = 0; i + 1 < len; i++) {
+        bytes += weight_of(&texts[i]);
+    }
+    return !s->to->defers && (len > SEND_TEXTS || bytes >= SEND_BYTES_MAX);
+}
+
 static enum shoal_err put(struct sender *s, const struct send_text *texts, size_t len,
                           struct errbuf *why)
 {
@@ -348,7 +397,7 @@ static enum shoal_err put(struct sender *s, const struct send_text *texts, size_
     enum shoal_err rc = SHOAL_OK;
     for (bool again = true; again;) {
         rc = call_unless_withdrawn(s, texts, len, why);
-        again = rc != SHOAL_ETIMEOUT && patience_helps((int)rc) &&
+        again = rc != SHOAL_ETIMEOUT && !is_grown(s, texts, len) && patience_helps((int)rc) &&
                 !err_has_cause(why, ERR_CAUSE_MODEL_FAILED) && !report_is_canceled(s->report) &&
                 (!s->to->is_strict || err_has_cause(why, ERR_CAUSE_MODEL_COMING));
         if (again) {
@@ -384,7 +433,9 @@ static enum shoal_err send(struct sender *s, const struct send_text *texts, size
         show_now(s);
         return SHOAL_OK;
     }
-    if (!is_of_documents(rc) || len == 0 || s->to->is_strict) {
+    if (is_grown(s, texts, len)) {
+        s->stays_small = true;
+    } else if (!is_of_documents(rc) || len == 0 || s->to->is_strict) {
         return rc;
     }
     if (len > 1) {
@@ -571,6 +622,20 @@ static bool copy(struct slice bytes, struct buf *out)
     return buf_append_slice(out, bytes) == SHOAL_OK;
 }
 
+static bool has_room(struct sender *s, const struct send_batch *b)
+{
+    const struct send_text *last = &b->texts[b->len - 1];
+    if (s->to->defers && last->original.len == 0) {
+        return b->len < SEND_DEFERRED_TEXTS && b->bytes < SEND_DEFERRED_BYTES_MAX;
+    }
+    if (b->len < SEND_TEXTS && b->bytes < SEND_BYTES_MAX) {
+        return true;
+    }
+    /* The batch under way tells how far this one may grow, which would wait for it in any case. */
+    return !s->to->defers && s->to->wait_ms > 0 && (s->grown_bytes > 0 || await(s, 0)) &&
+           !s->stays_small && b->len < SEND_TEXTS_MAX && b->bytes < s->grown_bytes;
+}
+
 bool sender_add(struct sender *s, const struct send_text *text, const struct extract_part *part)
 {
     struct send_batch *b = s->filling;
@@ -584,14 +649,8 @@ bool sender_add(struct sender *s, const struct send_text *text, const struct ext
         return false;
     }
     b->len++;
-    const size_t stored = slice_from_str(t->file->metadata).len +
-                          slice_from_str(t->file->original).len +
-                          slice_from_str(t->file->readers).len;
-    b->bytes += part->text.len + t->original.len + stored / STORED_BYTES_WEIGHT;
-    const bool is_quick = s->to->defers && t->original.len == 0;
-    const bool has_room = is_quick ? b->len < SEND_TEXTS_MAX && b->bytes < SEND_DEFERRED_BYTES_MAX
-                                   : b->len < SEND_TEXTS && b->bytes < SEND_BYTES_MAX;
-    return (has_room && t->name == NULL) || hand_over(s); /* Conversions share no deadline. */
+    b->bytes += weight_of(t);
+    return (t->name == NULL && has_room(s, b)) || hand_over(s); /* Conversions share no deadline. */
 }
 
 bool sender_scan(struct sender *s, const struct ingest_file *file, uint32_t page, uint32_t pages)

@@ -26,9 +26,11 @@
 /* About 30,000 tokens: some seconds of embedding, so that progress shows and no request lasts. */
 #define SEND_BYTES_MAX (128u << 10)
 #define SEND_TEXTS 64
-/* Without embedding, the cost of a request is that of the pages of state.mdb which it touches. */
+/* Each request writes the pages of state.mdb that it touches, and ids are spread over all of them.
+ * So batches grow up to these limits, as far as the embedder has shown to be quick enough. */
 #define SEND_DEFERRED_BYTES_MAX (2u << 20)
-#define SEND_TEXTS_MAX 512
+#define SEND_DEFERRED_TEXTS 512
+#define SEND_TEXTS_MAX 1000
 #define SEND_THREADS 2
 #define SEND_BODY_MAX (64u << 20)
 
@@ -57,6 +59,7 @@ struct send_text {
     bool is_part;
     bool file_follows; /* Its original is sent later. */
     uint32_t part;
+    char hash[17]; /* of the upload to which a part belongs */
     bool is_last;
 };
 
@@ -89,6 +92,8 @@ struct sender {
     uint64_t files_done, chunks_done;
     struct estimate estimate;
     /* the threads' */
+    atomic_size_t grown_bytes; /* of a batch that is embedded; 0: batches have not grown */
+    atomic_bool stays_small;   /* A grown batch was refused. */
     atomic_bool has_collection;
     atomic_bool has_stored;
     atomic_bool has_told_of_originals; /* that the collection does not keep them */

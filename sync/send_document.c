@@ -28,7 +28,10 @@ void sender__put_document(struct json_writer *w, const struct send_text *t)
     const bool has_text = !is_copy && !is_file && t->kind != SEND_ORIGINAL;
     JSON_PUT(
         w, KV("id", f->id), KV_IF(f->address != NULL, KV("source", f->address)),
-        KV("type", t->type), KV("hash", f->hash), KV("size", f->bytes), f->members,
+        KV("type", t->type), KV("hash", t->is_part ? t->hash : f->hash), KV("size", f->bytes),
+        f->members, KV_IF(f->set != NULL, KV("set", f->set)),
+        KV_IF(f->moved_from != NULL && t->kind != SEND_ORIGINAL, KV("moved_from", f->moved_from)),
+        KV_IF(f->may_be_empty, KV_BOOL("allow_empty", true)),
         KV_IF(has_readers, KV_RAW("readers", slice_from_str(f->readers))),
         KV_IF(f->metadata != NULL, KV_RAW("metadata", slice_from_str(f->metadata))),
         KV_IF(f->original != NULL && !t->is_part, KV_RAW("original", slice_from_str(f->original))),

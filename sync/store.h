@@ -17,8 +17,13 @@
 #define STORE_ORIGINAL_BYTES_MAX (16u << 20)
 #define STORE_ORIGINAL_TOO_LARGE "its original is not kept: the limit is 16 MiB"
 
+/* A closed file that is gone leaves a *trace*: a document without text that keeps its readers. Its
+ * hash is this text and the hash of the file. Only lists that ask for traces have them. */
+#define STORE_TRACE "gone:"
+
 /* Requests and replies have the schemas of list_documents, put_documents, delete_documents,
- * set_readers and set_metadata. A store with `wait_ms` also has get_backlog and count_points. */
+ * set_readers and set_metadata. A store with `wait_ms` also has get_backlog and count_points, and
+ * one with `set` has mirror_documents. */
 enum store_operation {
     STORE_LIST,
     STORE_PUT,
@@ -27,7 +32,8 @@ enum store_operation {
     STORE_SET_METADATA,
     STORE_CONVERTERS,
     STORE_BACKLOG,
-    STORE_COUNT
+    STORE_COUNT,
+    STORE_MIRROR
 };
 
 /* An implementation has this as its first member. */
@@ -44,6 +50,7 @@ struct document_store {
     enum shoal_err (*call)(const struct document_store *s, enum store_operation operation,
                            const struct buf *request, struct json_doc **doc,
                            struct json_value *reply, struct errbuf *why);
+    const char *set;        /* What is stored begins a mirror of this set. It may be NULL. */
     bool defers;            /* Documents are stored without waiting for their vectors. */
     const char *reuse_from; /* another collection, whose vectors and scans are used; may be NULL */
     /* What cannot be embedded within one request is deferred, and its vectors are awaited. A

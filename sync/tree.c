@@ -17,6 +17,7 @@ static void free_entry(struct tree_entry *e)
     mem_free(e->patterns);
     mem_free(e->given);
     mem_free(e->document);
+    mem_free(e->moved_from);
     mem_free(e);
 }
 

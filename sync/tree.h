@@ -52,11 +52,18 @@ struct tree_entry {
     uint64_t stored_hash;
     int64_t stored_s; /* when the document was stored */
     char *patterns;   /* of an origin's ignore file, whose version is `identity`; may be NULL */
-    /* Only a pass of an ingest has these four. */
+    char *moved_from; /* the document of the file that this one was, until it is stored; or NULL */
+    bool has_heir;    /* Another file was found to be this one. */
+    bool is_closed;   /* Its document had readers when it was listed. */
+    /* Only a pass of an ingest has these eight. */
     char *given;                    /* the file's path as the caller would write it */
     char *document;                 /* the id of its document */
     struct tree_entry *predecessor; /* has the id `given`, and no file any more */
     bool is_id_taken;               /* The document of another file has that id. */
+    bool is_trace;                  /* Its document is only a trace (store.h). */
+    bool is_by_name;                /* Its document was found by its id in a set. */
+    bool is_double;                 /* Its document gives way to another of the same file. */
+    bool has_better_reader;         /* That is why it is outdated. */
     bool is_file;
     bool has_twin;    /* The origin has another file of this name. */
     bool is_deleted;  /* An event says so. */

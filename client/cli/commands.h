@@ -16,7 +16,7 @@
 #define CLI_COMMANDS(BOTH, WHOLE)                                                             \
     WHOLE(ask) WHOLE(chat) WHOLE(ui) WHOLE(mcp) BOTH(search) WHOLE(context) WHOLE(grep)       \
     WHOLE(outline) WHOLE(read) WHOLE(tables) WHOLE(sql) WHOLE(folders) WHOLE(forget)          \
-    WHOLE(ingest) WHOLE(documents) WHOLE(eval) WHOLE(examples)                                \
+    WHOLE(ingest) WHOLE(mirror) WHOLE(documents) WHOLE(eval) WHOLE(examples)                  \
     BOTH(collection) BOTH(export) BOTH(import) BOTH(snapshot) WHOLE(model)                    \
     BOTH(status) BOTH(cluster) BOTH(limits) BOTH(tenant) BOTH(key)                            \
     WHOLE(embedder) WHOLE(provider) BOTH(erase) WHOLE(source) WHOLE(config)

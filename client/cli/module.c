@@ -40,7 +40,8 @@ static const char summary[] =
     "Work with a server:\n"
     "  status, cluster           show its status, and move its shards\n"
     "  collection, embedder      manage collections, and change their embedders\n"
-    "  ingest, source, erase     store, sync and erase documents\n";
+    "  ingest, mirror            store files, and mirror records\n"
+    "  source, erase             sync and erase documents\n";
 
 /* The five things that most people want, with examples. */
 static void print_first_screen(FILE *to)

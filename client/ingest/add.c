@@ -168,19 +168,14 @@ static enum shoal_err add_all(struct document_adding *a, const struct document_s
     return err_set(why, is_unreadable ? SHOAL_EVALIDATION : added, "%s", a->failure.text);
 }
 
-int shoal_add(struct shoal *db, const char *collection, const struct shoal_add *what,
-              bool (*event)(void *arg, const struct shoal_ingest_event *event), void *arg,
-              struct shoal_ingested *out, char *why)
+enum shoal_err ingest__add(struct shoal *db, const char *collection, const char *set,
+                           const struct shoal_add *what, struct ingest_listener listener,
+                           struct ingest_sums *sums, struct errbuf *why)
 {
-    struct errbuf err = { 0 };
     struct collection_store to = collection_store_of(db, collection, what->shard_key, 0);
     SCOPED(mem_free) struct document_adding *a = mem_calloc(1, sizeof(*a));
-    struct shoal_ingested unwanted;
-    out = out != NULL ? out : &unwanted;
-    *out = (struct shoal_ingested){ 0 };
-    if (a == NULL) {
-        return handle__finish(SHOAL_ENOMEM, &err, why);
-    }
+    TRY_ALLOC(a);
+    to.store.set = set;
     to.store.defers = (what->flags & SHOAL_INGEST_DEFER) != 0;
     to.store.is_strict = true;
     for (size_t i = 0; i < what->len; i++) {
@@ -188,13 +183,27 @@ int shoal_add(struct shoal *db, const char *collection, const struct shoal_add *
         to.store.wait_ms = what->documents[i].fields.if_version != NULL ? 0 : to.store.wait_ms;
     }
     a->what = what;
-    a->listener = (struct ingest_listener){ event, arg };
+    a->listener = listener;
     mutex_init(&a->mutex);
     report_init(&a->report, on_event, a);
-    const enum shoal_err rc = add_all(a, &to.store, &err);
-    *out = ingest__sums(report_sums(&a->report));
+    const enum shoal_err rc = add_all(a, &to.store, why);
+    *sums = report_sums(&a->report);
     extract_session_release(&a->session);
     report_release(&a->report);
     mutex_release(&a->mutex);
+    return rc;
+}
+
+int shoal_add(struct shoal *db, const char *collection, const struct shoal_add *what,
+              bool (*event)(void *arg, const struct shoal_ingest_event *event), void *arg,
+              struct shoal_ingested *out, char *why)
+{
+    struct errbuf err = { 0 };
+    struct ingest_sums sums = { 0 };
+    const struct ingest_listener listener = { event, arg };
+    const enum shoal_err rc = ingest__add(db, collection, NULL, what, listener, &sums, &err);
+    if (out != NULL) {
+        *out = ingest__sums(sums);
+    }
     return handle__finish(rc, &err, why);
 }

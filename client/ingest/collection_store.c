@@ -27,13 +27,12 @@ static enum shoal_err call(const struct document_store *s, enum store_operation 
                            const struct buf *request, struct json_doc **doc,
                            struct json_value *reply, struct errbuf *why)
 {
-    static const char *const paths[] = { [STORE_LIST] = "/documents/list",
-                                         [STORE_PUT] = "/documents",
-                                         [STORE_SET_READERS] = "/documents/readers",
-                                         [STORE_SET_METADATA] = "/documents/metadata",
-                                         [STORE_BACKLOG] = "/backlog",
-                                         [STORE_CONVERTERS] = "/converters",
-                                         [STORE_DELETE] = "/documents/delete" };
+    static const char *const paths[] = {
+        [STORE_LIST] = "/documents/list",           [STORE_PUT] = "/documents",
+        [STORE_SET_READERS] = "/documents/readers", [STORE_SET_METADATA] = "/documents/metadata",
+        [STORE_MIRROR] = "/documents/mirror",       [STORE_BACKLOG] = "/backlog",
+        [STORE_CONVERTERS] = "/converters",         [STORE_DELETE] = "/documents/delete"
+    };
     if (operation == STORE_COUNT) {
         return handle__call(whole_of(s)->db, "POST", s->collection, "/points/count", request, doc,
                             reply, why);

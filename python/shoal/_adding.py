@@ -227,14 +227,12 @@ def add(
     """Stores the last document of each id. All are encoded first, so that a value that cannot be
     stored refuses the call before any is."""
     last = {document.id: document for document in documents}.values()
-    key = options.shard_key
-    key = "\\" + key if isinstance(key, str) and key.isascii() and key.isdigit() else key
     with ExitStack() as files:
         array = (_library.Document * len(last))(*(_convert(d, options, files) for d in last))
         what = _library.Add(
             documents=array,
             len=len(last),
-            shard_key=None if key is None else str(key).encode(),
+            shard_key=_ingest.key_of(options.shard_key),
             flags=_ingest.flags_of(options.keep_originals, options.defer),
         )
         return _ingest.run(connection, "shoal_add", collection, what, options.progress)

@@ -7,7 +7,7 @@ import os
 import warnings
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import AbstractContextManager, nullcontext
-from ctypes import byref, c_char_p
+from ctypes import Structure, byref, c_char_p
 from typing import Any
 
 from . import _download, _library
@@ -28,6 +28,12 @@ OnProgress = bool | Callable[[Progress], object] | None
 
 def flags_of(keep_originals: bool, defer: bool) -> int:
     return KEEP_ORIGINALS * keep_originals | DEFER * defer
+
+
+def key_of(shard_key: int | str | None) -> bytes | None:
+    """Digits mean a number to libshoal, unless a backslash begins them."""
+    is_digits = isinstance(shard_key, str) and shard_key.isascii() and shard_key.isdigit()
+    return None if shard_key is None else ("\\" * is_digits + str(shard_key)).encode()
 
 
 def labels_of(metadata: Mapping[str, Any] | None, readers: object) -> _library.Labels:
@@ -59,8 +65,8 @@ def ingest(
         shard_key=None if shard_key is None else str(shard_key).encode(),
         shards=shards,
         flags=flags_of(keep_originals, defer),
-        include=_lines(include),
-        exclude=_lines(exclude),
+        include=lines_of(include),
+        exclude=lines_of(exclude),
         labels=labels,
     )
     result = run(connection, "shoal_ingest", collection, what, progress)
@@ -79,17 +85,31 @@ def run(
     what: _library.Ingest | _library.Add,
     progress: OnProgress,
 ) -> Ingested:
-    """Calls a function of libshoal that stores documents, and takes its events in this thread."""
+    sums = _library.Ingested()
+    told = follow(connection, function, collection, what, sums, progress)
+    return Ingested(**{name: getattr(sums, name) for name, *_ in sums._fields_}, **told)
 
-    def call(tell: Callable[[_Told], bool]) -> _library.Ingested:
+
+def follow(
+    connection: Connection,
+    function: str,
+    collection: str,
+    what: Structure,
+    sums: Structure,
+    progress: OnProgress,
+) -> dict[str, Any]:
+    """Calls a function of libshoal that stores documents, and takes its events in this thread.
+    Returns what they have told, as members of :class:`Ingested`."""
+
+    def call(tell: Callable[[_Told], bool]) -> None:
         on_event = _library.OnIngest(lambda _, event: tell(_Told(event.contents)))
-        sums, why = _library.Ingested(), Why()
+        why = Why()
         with connection as handle:
             rest = what, on_event, None, byref(sums), why
             check(getattr(lib, function)(handle, collection.encode(), *rest), why)
-        return sums
 
     is_add = function == "shoal_add"
+    level = 3 if function == "shoal_mirror" else 5  # of the user's call
     events: Events[_Told] = Events(call)
     problems: dict[str, str] = {}
     unread: dict[str, list[str]] = {}
@@ -102,11 +122,11 @@ def run(
                 elif event.note == WARNING:
                     text = event.text.removeprefix("warning: ")
                     unread.setdefault(event.path, []).append(text)
-                    warnings.warn(f"{event.path}: {text}", stacklevel=4)
+                    warnings.warn(f"{event.path}: {text}", stacklevel=level)
                 elif event.note == CUT:
-                    warnings.warn(f"{event.path}: {event.text}", stacklevel=4)
+                    warnings.warn(f"{event.path}: {event.text}", stacklevel=level)
                 elif event.note == NO_ORIGINALS:
-                    warnings.warn(event.text, stacklevel=4)
+                    warnings.warn(event.text, stacklevel=level)
                 elif event.note == IGNORED:
                     ignored.append(event.text.replace("; --include ", "; include=")
                                    .replace(", --include ", ", include="))
@@ -118,16 +138,11 @@ def run(
                     download.show(event.text)
     finally:
         events.cancel()
-    sums = events.result()
-    return Ingested(
-        **{name: getattr(sums, name) for name, *_ in _library.Ingested._fields_},
-        problems=problems,
-        warnings=unread,
-        ignored=tuple(ignored),
-    )
+    events.result()
+    return {"problems": problems, "warnings": unread, "ignored": tuple(ignored)}
 
 
-def _lines(patterns: str | Sequence[str]) -> bytes:
+def lines_of(patterns: str | Sequence[str]) -> bytes:
     return os.fsencode(patterns if isinstance(patterns, str) else "\n".join(patterns))
 
 

@@ -160,6 +160,40 @@ class Add(ctypes.Structure):
     ]
 
 
+class Rows(ctypes.Structure):
+    _fields_ = [
+        ("lines", c_char_p),
+        ("len", c_size_t),
+        ("id", c_char_p),
+        ("text", c_char_p),
+        ("title", c_char_p),
+        ("type", c_char_p),
+    ]
+
+
+class Mirror(ctypes.Structure):
+    _fields_ = [
+        ("set", c_char_p),
+        ("records", POINTER(Document)),
+        ("len", c_size_t),
+        ("rows", POINTER(Rows)),
+        ("folder", c_char_p),
+        ("link", c_char_p),
+        ("include", c_char_p),
+        ("exclude", c_char_p),
+        ("labels", Labels),
+        ("allow_empty", c_bool),
+        ("shard_key", c_char_p),
+        ("flags", c_uint32),
+    ]
+
+
+class Mirrored(ctypes.Structure):
+    _fields_ = [
+        (name, c_uint64) for name in ("added", "replaced", "unchanged", "deleted", "failed")
+    ]
+
+
 class Ingested(ctypes.Structure):
     _fields_ = [
         (name, c_uint64)
@@ -228,6 +262,10 @@ SIGNATURES: dict[str, tuple[Any, list[Any]]] = {
     "shoal_add": (
         c_int,
         [Handle, c_char_p, POINTER(Add), OnIngest, c_void_p, POINTER(Ingested), Why],
+    ),
+    "shoal_mirror": (
+        c_int,
+        [Handle, c_char_p, POINTER(Mirror), OnIngest, c_void_p, POINTER(Mirrored), Why],
     ),
     "shoal_ingest": (
         c_int,

@@ -163,6 +163,7 @@ class AsyncCollection:
         return f"<{type(self).__name__} {self.name}>"
 
     ingest = _awaited(Collection.ingest)
+    mirror = _awaited(Collection.mirror)
     add = _awaited(Collection.add)
     upload = _awaited(Collection.upload)
     update = _awaited(Collection.update)

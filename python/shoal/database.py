@@ -31,6 +31,7 @@ from ._connection import Connection, reading
 from ._documents import _key
 from ._erasure import DocumentErasure, TenantErasure
 from ._library import Why, check, interruptible, lib, text
+from ._mirror import DocumentMirror
 from ._opening import connect
 from ._point_expiry import expiring
 from ._reading import DocumentReading
@@ -71,7 +72,7 @@ QUERY_CUT = "the query is too long for the embedder, which has cut it"
 _ALL_TENANTS: Any = ...
 
 
-class Collection(EmbedderChanges, DocumentErasure, DocumentReading, Verbs):
+class Collection(EmbedderChanges, DocumentErasure, DocumentMirror, DocumentReading, Verbs):
     """A collection of documents, or of vectors. It is made when something is stored in it."""
 
     def __init__(self, connection: Connection, name: str) -> None:

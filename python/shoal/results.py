@@ -467,6 +467,18 @@ class Uploaded:
 
 
 @dataclass(frozen=True)
+class Mirrored:
+    """What ``mirror`` has made of the records, and of the set's other documents."""
+
+    added: int
+    replaced: int
+    unchanged: int
+    deleted: int
+    #: Why files of a folder are not stored: their paths with the reasons.
+    problems: Mapping[str, str] = field(default_factory=dict)
+
+
+@dataclass(frozen=True)
 class Ingested:
     """What became of the files."""
 

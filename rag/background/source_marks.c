@@ -280,6 +280,10 @@ static enum shoal_err apply_marks(struct mark_batch *b, struct document_in *d)
     struct json_value list = b->marks;
     struct documents_head head;
     const size_t len = make_keys(b, d->id, d->hash, keys);
+    if (d->moved_from.len > 0 && make_keys(b, d->moved_from, SLICE_LIT(""), former) > 0 &&
+        json_get(b->marks, former[0], &v) && json_kind(v) == JSON_ARRAY) {
+        list = v;
+    }
     for (size_t k = len; k > 0; k--) {
         if (json_get(b->marks, keys[k - 1], &v)) {
             d->problem = json_kind(v) == JSON_ARRAY ? d->problem : &erased;

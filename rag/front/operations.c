@@ -65,6 +65,8 @@ static const struct operation sources[] = {
       .handler = &get_sync_handler },
 };
 
+extern const struct handler mirror_documents_handler;
+
 static const struct operation documents[] = {
     /* documents and questions */
     { "create_documents", "PUT", "/v1/collections/{c}", NEEDS_MANAGE, OPTION_TIMEOUT, SLOW,
@@ -74,6 +76,8 @@ static const struct operation documents[] = {
                 .body_is_optional = true, .example = "{}") },
     { "put_documents", "PUT", "/v1/collections/{c}/documents", NEEDS_WRITE, OPTION_TIMEOUT,
       SLOW | REPEATABLE, .handler = &put_documents_handler },
+    { "mirror_documents", "POST", "/v1/collections/{c}/documents/mirror", NEEDS_WRITE,
+      OPTION_TIMEOUT, SLOW | REPEATABLE, .handler = &mirror_documents_handler },
     { "check_documents", "POST", "/v1/collections/{c}/documents/check", NEEDS_READ, OPTION_TIMEOUT,
       READS, .handler = &check_documents_handler },
     { "delete_documents", "POST", "/v1/collections/{c}/documents/delete", NEEDS_WRITE,

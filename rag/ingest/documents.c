@@ -127,8 +127,9 @@ static enum shoal_err list_outcomes(const struct documents_batch *b, struct docu
         }
     }
     for (const struct document_refused *d = in->refused; d < in->refused + in->refused_len; d++) {
-        out->list[d->place] =
-            (struct document_outcome){ .id = d->id, .error = d->why, .code = err_word(d->code) };
+        out->list[d->place] = (struct document_outcome){
+            .id = d->id, .error = d->why, .code = err_word(d->code), .cause = d->cause
+        };
     }
     return SHOAL_OK;
 }

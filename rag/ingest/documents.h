@@ -36,6 +36,7 @@ struct document_outcome {
     struct slice warnings;    /* a JSON array; empty: none */
     struct slice file;        /* a JSON object; empty: the original is not kept */
     const char *error, *code; /* why it was skipped; NULL: it is stored */
+    unsigned cause;           /* of that error, as in struct err_detail */
 };
 
 struct documents_stored {
@@ -96,7 +97,8 @@ struct document_info {
     struct slice id; /* the text itself, not JSON */
     struct slice title, pages, size, stored, hash, source, metadata, chunks, reader, warnings, file;
     struct slice readers;
-    struct slice tenant;   /* that has stored it; set only for a caller who sees all points */
+    struct slice tenant; /* that has stored it; set only for a caller who sees all points */
+    bool has_other_chunking;
     bool is_whole;         /* All its parts have come. */
     struct slice original; /* only documents_show() sets it */
     struct slice set;
@@ -124,6 +126,7 @@ struct documents_query {
     struct slice cursor;         /* With an order, this stands for the offset. */
     bool descends;
     bool with_text;
+    bool with_traces; /* see STORE_TRACE in sync/store.h */
 };
 
 struct documents_page {

@@ -1,4 +1,5 @@
 /* Reading stored documents: the list reads only heads, and one document is read with its chunks. */
+#include "base/scan.h"
 #include "query/access_rules.h"
 #include "query/own.h"
 #include "query/readers.h"
@@ -10,6 +11,8 @@
 #include "rag/migrate/former_chunks.h"
 #include "server/auth/caller.h"
 #include "server/documents/payload.h"
+#include "shard/filter/filter_term.h"
+#include "sync/store.h"
 
 #include <inttypes.h>
 
@@ -57,7 +60,8 @@ static const struct json_key chunk_keys[] = {
 static const struct json_type chunk_type = { JSON_OBJECT_TYPE(struct document_chunk, chunk_keys) };
 
 /* The head's reader knows what stands for a member that is missing. */
-static enum shoal_err read_times(struct slice payload, size_t bytes_max, struct document_info *out)
+static enum shoal_err read_times(const struct collection *c, struct slice payload, size_t bytes_max,
+                                 struct document_info *out)
 {
     SCOPED(arena_release) struct arena scratch = arena_make(bytes_max);
     struct documents_head head = { .parts = 1 };
@@ -66,6 +70,7 @@ static enum shoal_err read_times(struct slice payload, size_t bytes_max, struct 
     out->created_us = head.created_us;
     out->updated_us = head.updated_us;
     out->expires_at = head.expires_at;
+    out->has_other_chunking = head.chunk_words != c->chunk_words;
     return SHOAL_OK;
 }
 
@@ -102,7 +107,7 @@ static enum shoal_err read_info(const struct collection *c, const struct shard_r
     if (slice_is(out->warnings, "[]")) {
         out->warnings = slice_make(NULL, 0);
     }
-    return read_times(head->payload, arena->max, out);
+    return read_times(c, head->payload, arena->max, out);
 }
 
 static enum shoal_err read_chunks(const struct query_records *found, struct arena *arena,
@@ -138,7 +143,8 @@ static enum shoal_err add_document(struct page_filling *f, struct shard_record h
 {
     struct document_info info = { 0 };
     TRY(read_info(f->r.collection, &head, false, f->r.ctx->arena, &info));
-    if (info.id.data != NULL) {
+    const bool is_trace = line_begins(info.hash, "\"" STORE_TRACE);
+    if (info.id.data != NULL && (!is_trace || f->query->with_traces)) {
         TRY(f->query->with_text ? documents_text(f->r, &head, &info.text) : SHOAL_OK);
         f->text_bytes += info.text.len;
         f->page->list[f->page->len++] = info;
@@ -241,6 +247,10 @@ enum shoal_err documents_count(struct strict_request r, const struct filter *fil
 {
     const struct strict_read read = { .is_filter_free = true, .filter = filter, .cost = 1 };
     TRY(strict_hold_read(r, &read));
+    if (r.collection->has_readers || r.collection->access_rules != NULL) {
+        const struct filter_term trace = WHERE_PREFIX("hash", SLICE_LIT(STORE_TRACE));
+        TRY(filter_build(WHERE_ALL(WHERE(filter), WHERE_NONE(trace)), r.ctx->arena, &filter));
+    }
     TRY(documents_beginnings(filter, r.ctx->arena, &filter));
     return query_count(r.collection, r.ctx, filter, out, r.why);
 }

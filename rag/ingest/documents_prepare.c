@@ -150,6 +150,7 @@ static enum shoal_err keep_refusal(size_t place, enum shoal_err code, const stru
     const char *text = err_why(why, code);
     struct document_refused *r = &out->refused[out->refused_len++];
     *r = (struct document_refused){ .place = place, .id = out->list[out->len].id, .code = code };
+    r->cause = why->detail.cause;
     r->why = arena_strndup(arena, text, strlen(text));
     return r->why == NULL ? SHOAL_ENOMEM : SHOAL_OK;
 }
@@ -208,9 +209,12 @@ void documents_move_refused(struct documents_in *in)
             in->list[kept++] = *d;
             continue;
         }
-        in->refused[in->refused_len++] = (struct document_refused){
-            .place = d->place, .id = d->id, .code = d->problem->code, .why = d->problem->text
-        };
+        in->refused[in->refused_len++] =
+            (struct document_refused){ .place = d->place,
+                                       .id = d->id,
+                                       .code = d->problem->code,
+                                       .cause = d->problem->detail.cause,
+                                       .why = d->problem->text };
         in->chunks_len -= d->chunks_len;
     }
     in->len = kept;

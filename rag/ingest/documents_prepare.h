@@ -40,17 +40,18 @@ struct document_in {
     struct slice title;
     struct slice type;
     struct slice text;
-    struct slice data;     /* a file of any format, in the place of a text */
-    struct slice name;     /* of that file */
-    struct slice file;     /* the bytes to keep, beside a text that was read from them */
-    struct slice metadata; /* a JSON object; empty: none */
-    struct slice readers;  /* a JSON list, or DOCUMENT_EVERYBODY; empty: the stored ones stay */
-    struct slice original; /* a JSON object that the head keeps for the client; empty: none */
-    struct slice source;   /* the file's address; empty: none */
-    struct slice ocr;      /* the setting of OCR for `data`; empty: the server's */
-    struct slice set;      /* the name of the mirror that it belongs to; empty: none */
-    uint64_t expires_at;   /* seconds since 1970, or DOCUMENT_NEVER; 0: not given */
-    uint64_t if_version;   /* that the stored document must have; 0: none may be stored */
+    struct slice data;       /* a file of any format, in the place of a text */
+    struct slice name;       /* of that file */
+    struct slice file;       /* the bytes to keep, beside a text that was read from them */
+    struct slice metadata;   /* a JSON object; empty: none */
+    struct slice readers;    /* a JSON list, or DOCUMENT_EVERYBODY; empty: the stored ones stay */
+    struct slice original;   /* a JSON object that the head keeps for the client; empty: none */
+    struct slice source;     /* the file's address; empty: none */
+    struct slice moved_from; /* see documents_moved.h; empty: it was not moved */
+    struct slice ocr;        /* the setting of OCR for `data`; empty: the server's */
+    struct slice set;        /* the name of the mirror that it belongs to; empty: none */
+    uint64_t expires_at;     /* seconds since 1970, or DOCUMENT_NEVER; 0: not given */
+    uint64_t if_version;     /* that the stored document must have; 0: none may be stored */
     bool has_if_version;
     bool is_update;    /* It must be stored, and keeps what this does not name. */
     bool may_be_empty; /* Without any text it loses its passages, and keeps its record. */
@@ -141,6 +142,7 @@ struct document_refused {
     size_t place;
     struct slice id; /* empty: it has none */
     enum shoal_err code;
+    unsigned cause;
     const char *why;
 };
 

@@ -149,18 +149,19 @@ def test_what_an_earlier_reader_has_read_is_read_again_if_that_is_better(here):
                d__e_txt=" \n")  # An empty note is found by its name.
     assert "d/e.txt: it has no text" in here.ingest("d")[1]
     here.server.ok("POST", "/collections/c/points/payload/delete?wait=true",
-                   {"keys": ["reader"], "filter": {}})
+                   {"keys": ["reader", "reading_hash"], "filter": {}})
     out, _ = here.ingest("d")
     assert out.startswith("3 documents stored") and "3 read again" in out
     assert "3 unchanged" in here.ingest("d")[0]
 
 
-def test_a_file_that_became_empty_is_named_when_its_document_is_removed(here):
+def test_a_file_that_became_empty_is_named_when_it_loses_its_text(here):
     here.write(d__a_txt="Apples are red.", d__b_txt="Pears are green.").ingest("d")
     _, err = here.write(d__a_txt="").ingest("d")
-    assert "d/a.txt: it has no text any more, so its document was removed" in err
-    assert set(here.stored()) == {"d/b.txt"}
-    assert "removed" not in here.ingest("d")[1]
+    assert "d/a.txt: it has no text any more, so its document is empty" in err
+    found = here.server.ok("POST", "/v1/collections/c/search", {"text": "apples"})["passages"]
+    assert {p["document"] for p in found} == {"d/b.txt"}
+    assert "2 unchanged" in here.ingest("d")[0]
 
 
 def test_nothing_to_store_makes_no_collection(here):

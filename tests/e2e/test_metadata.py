@@ -186,7 +186,7 @@ def test_a_file_that_is_empty_for_a_moment_keeps_its_fields(rig: Rig, tmp_path: 
     docs.ingest(fill(tmp_path, {"a.txt": FERRY, "b.txt": FERRY}))
     docs.set_metadata(name, metadata=ANN)
     docs.ingest(fill(tmp_path, {"a.txt": "", "b.txt": ""}))
-    assert metadata_of(docs) == {name: ANN} and not docs.search(WHEN)
+    assert metadata_of(docs) == {name: ANN, str(tmp_path / "b.txt"): {}} and not docs.search(WHEN)
     docs.ingest(fill(tmp_path, {"a.txt": FERRY}))
     assert [p.metadata for p in docs.search(WHEN)] == [ANN]
 

@@ -104,22 +104,24 @@ const struct config_option cli_options[] = {
     { FLAG("resume"), .help = "export to .jsonl: resumes an interrupted export." },
     { OPTION("skip", CONFIG_U64, "N", "0"), .help = "import: skips the first N lines or rows." },
     { OPTION("shard-key", CONFIG_STRING, "KEY", NULL),
-      .help = "ingest, search, context, ask, eval: only the documents of this shard key, such as a "
+      .help = "ingest, mirror, search, context, ask, eval: only the documents of this shard key, "
+              "such as a "
               "tenant, "
               "region or month. ingest creates a missing key in a collection that has such keys "
               "(\"sharding_method\": \"custom\") or is new." },
     { FLAG("sync"), .help = "ingest: removes documents whose files have left the named folders." },
     { FLAG("allow-empty"),
-      .help = "ingest: lets --sync treat an empty folder as empty, and not as an unmounted disk. "
+      .help = "ingest, mirror: lets an empty folder or input delete its documents. "
               "documents add, documents update: accepts a blank text." },
     { FLAG("keep-originals"),
-      .help = "ingest, source add: the collection also keeps each file of "
+      .help = "ingest, mirror, source add: the collection also keeps each file of "
               "up to 16 MiB, so that the console can show the pages of a PDF file." },
     { OPTION("readers", CONFIG_STRING, "NAMES", NULL), .repeats = true, .in_lines = true,
-      .help = "ingest, documents: who may read them, as in user:ada,group:sales; or everybody. "
-              "source add: also a rule such as hr/=group:hr, which may be repeated." },
+      .help =
+          "ingest, mirror, documents: who may read them, as in user:ada,group:sales; or everybody. "
+          "source add: also a rule such as hr/=group:hr, which may be repeated." },
     { OPTION("metadata", CONFIG_STRING, "JSON", NULL),
-      .help = "ingest, documents: fields of the documents' metadata, as an object." },
+      .help = "ingest, mirror, documents: fields of the documents' metadata, as an object." },
     { OPTION("title", CONFIG_STRING, "TEXT", NULL),
       .help = "documents add, documents update: its title." },
     { OPTION("source", CONFIG_STRING, "URL", NULL),
@@ -144,10 +146,21 @@ const struct config_option cli_options[] = {
               "author,date." },
     { OPTION("per-document", CONFIG_U64, "N", NULL), .min = 1, .max = 64,
       .help = "search: at most so many passages of each document." },
-    { FLAG("defer"),
-      .help = "ingest: returns when keyword search finds everything; the server embeds later." },
+    { FLAG("defer"), .help = "ingest, mirror: returns when keyword search finds everything; the "
+                             "server embeds later." },
     { FLAG("wait"), .help = "FOLDER: first waits until everything is embedded and all scans are "
                             "read, however long that takes. source add: waits for its files." },
+    { OPTION("set", CONFIG_STRING, "NAME", NULL),
+      .help = "ingest: syncs the folder as this set, with the ids NAME/PATH, wherever it lies." },
+    { OPTION("link", CONFIG_STRING, "TEMPLATE", NULL),
+      .help = "ingest, mirror: the address of each document, with a file's {path} or {stem}, or "
+              "with fields of a row: 'https://example.org/{id}'." },
+    { OPTION("row-id", CONFIG_STRING, "FIELD", NULL),
+      .help = "mirror: the field with a row's id, or a template such as 'faq/{key}'." },
+    { OPTION("row-text", CONFIG_STRING, "FIELD", NULL),
+      .help = "mirror: the field with its text, or a template." },
+    { OPTION("row-title", CONFIG_STRING, "FIELD", NULL),
+      .help = "mirror: the field with its title, or a template." },
     { FLAG("watch"),
       .help = "ingest: keeps running, and syncs as with --sync whenever the folders change." },
     { OPTION("ocr", CONFIG_STRING, "LANGUAGES", NULL),
@@ -155,11 +168,13 @@ const struct config_option cli_options[] = {
           "ingest, source add, FOLDER: the languages of scans and pictures as Tesseract names them "
           "(deu+eng), auto to detect them, or off. The default is SHOAL_OCR, or else auto." },
     { OPTION("include", CONFIG_STRING, "PATTERN", NULL), .repeats = true, .in_lines = true,
-      .help = "ingest, source add, FOLDER: only the files that match: '*.pdf'; ingest takes them "
+      .help = "ingest, mirror, source add, FOLDER: only the files that match: '*.pdf'; ingest "
+              "takes them "
               "even if .gitignore names them. May be given several times." },
     { OPTION("exclude", CONFIG_STRING, "PATTERN", NULL), .repeats = true, .in_lines = true,
-      .help = "ingest, source add, FOLDER: skips the files that match, as a line of .gitignore "
-              "does: 'drafts/'. May be given several times." },
+      .help =
+          "ingest, mirror, source add, FOLDER: skips the files that match, as a line of .gitignore "
+          "does: 'drafts/'. May be given several times." },
     { OPTION("name", CONFIG_STRING, "NAME", "stdin"),
       .help = "ingest: the id of a document that comes from standard input (\"-\"). source add: "
               "the source's name." },

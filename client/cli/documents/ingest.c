@@ -1,7 +1,10 @@
 /* shoal ingest: files and folders into a collection of documents (sync/ingest.h), with the progress
  * and what went wrong on standard error, and the sums on standard output. --watch makes another
- * pass whenever something in the folders has changed. */
+ * pass whenever something in the folders has changed.
+ *
+ * shoal mirror: JSON Lines or a folder as a set (shoal_mirror). */
 #include "sync/ingest.h"
+#include "base/json/json_literal.h"
 #include "base/mem.h"
 #include "client/cli/core/command.h"
 #include "client/cli/core/progress.h"
@@ -12,6 +15,7 @@
 #include "extract/extract.h"
 #include "sync/address.h"
 
+#include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -20,6 +24,7 @@
 /* Names of a list: a folder may have thousands of photos. */
 #define LIST_NAMED 20
 #define READERS_BYTES_MAX (1U << 20)
+#define ROWS_BYTES_MAX (UINT64_C(16) << 30)
 
 /* What was said in a pass. */
 struct said {
@@ -183,6 +188,21 @@ static int check_name(const struct cli *cli)
     return CLI_OK;
 }
 
+/* Leaves `out` empty without --readers. */
+static int print_readers(const struct cli *cli, struct buf *out)
+{
+    const struct slice names = slice_from_str(config_string(cli->options, "readers"));
+    if (names.data != NULL && strchr(names.data, '\n') != NULL) {
+        return cli_fail("give --readers once, with commas between the names");
+    }
+    if (names.data != NULL) {
+        struct json_writer w;
+        json_writer_init(&w, out);
+        readers_put(&w, &names);
+    }
+    return buf_cstr(out) != NULL ? CLI_OK : cli_fail("--readers: the names do not fit into memory");
+}
+
 static int run_ingest(struct cli *cli)
 {
     const bool watches = config_bool(cli->options, "watch");
@@ -193,23 +213,13 @@ static int run_ingest(struct cli *cli)
     }
     CLI_TRY(check_name(cli));
     CLI_TRY(documents_check_metadata(cli));
-    const struct slice names = slice_from_str(config_string(cli->options, "readers"));
     SCOPED(buf_release) struct buf readers = buf_make(READERS_BYTES_MAX);
-    if (names.data != NULL && strchr(names.data, '\n') != NULL) {
-        return cli_fail("give --readers once, with commas between the names");
-    }
-    if (names.data != NULL) {
-        struct json_writer w;
-        json_writer_init(&w, &readers);
-        readers_put(&w, &names);
-    }
-    if (buf_cstr(&readers) == NULL) {
-        return cli_fail("--readers: the names do not fit into memory");
-    }
+    CLI_TRY(print_readers(cli, &readers));
     struct collection_store to = collection_store_of(cli->db, cli->words[0],
                                                      config_string(cli->options, "shard-key"),
                                                      (uint32_t)config_u64(cli->options, "shards"));
     to.store.defers = config_bool(cli->options, "defer");
+    const char *set = config_string(cli->options, "set");
     struct said said = { .clock = cli->clock };
     struct ingest in = { .config = {
                              .store = &to.store,
@@ -217,7 +227,9 @@ static int run_ingest(struct cli *cli)
                              .metadata = config_string(cli->options, "metadata"),
                              .paths = cli->words + 1,
                              .paths_len = cli->words_len - 1,
-                             .sync = watches || config_bool(cli->options, "sync"),
+                             .set = set,
+                             .link = config_string(cli->options, "link"),
+                             .sync = watches || set != NULL || config_bool(cli->options, "sync"),
                              .allows_empty = config_bool(cli->options, "allow-empty"),
                              .keep_originals = config_bool(cli->options, "keep-originals"),
                              .include = config_string(cli->options, "include"),
@@ -248,6 +260,114 @@ const struct cli_command cli_ingest_command = {
     .name = "ingest",
     .forms = { forms },
     .usage = "ingest NAME PATH...",
+    .timeout_ms = 3600000,
+    .name_at = 1,
+};
+
+/* --- shoal mirror --------------------------------------------------------------------------- */
+
+static bool on_mirror_event(void *said, const struct shoal_ingest_event *e)
+{
+    const struct ingest_event event = { .kind = e->kind == SHOAL_INGEST_PROGRESS   ? INGEST_PROGRESS
+                                                : e->kind == SHOAL_INGEST_LEFT_OUT ? INGEST_LEFT_OUT
+                                                                                   : INGEST_NOTE,
+                                        .path = e->path,
+                                        .text = e->text,
+                                        .files_done = e->files_done,
+                                        .files_total = e->files_total,
+                                        .text_done = e->text_done,
+                                        .text_left = e->text_left,
+                                        .chunks_done = e->so_far.chunks };
+    return on_event(said, &event);
+}
+
+/* The file may be a pipe, so its size is not known. */
+static enum shoal_err read_lines(const char *path, struct buf *out, struct errbuf *why)
+{
+    char block[BUFSIZ];
+    FILE *from = strcmp(path, "-") == 0 ? stdin : fopen(path, "rbe");
+    size_t len = 0;
+    while (from != NULL && (len = fread(block, 1, sizeof(block), from)) > 0 &&
+           buf_append(out, block, len) == SHOAL_OK) {
+    }
+    const int error = from == NULL || ferror(from) != 0 ? errno : 0;
+    if (from != NULL && from != stdin) {
+        (void)fclose(from);
+    }
+    return error != 0 ? err_errno(why, error, "cannot read %s", path) : out->failed;
+}
+
+static int tell_counts(const struct cli *cli, const struct shoal_mirrored *m)
+{
+    SCOPED(buf_release) struct buf text = buf_make(BUFSIZ);
+    if (config_bool(cli->options, "json")) {
+        (void)JSON_BUILD(&text, KV("added", m->added), KV("replaced", m->replaced),
+                         KV("unchanged", m->unchanged), KV("deleted", m->deleted),
+                         KV("failed", m->failed));
+    } else {
+        (void)buf_printf(&text,
+                         "%" PRIu64 " added, %" PRIu64 " replaced, %" PRIu64 " unchanged, %" PRIu64
+                         " deleted",
+                         m->added, m->replaced, m->unchanged, m->deleted);
+        (void)(m->failed > 0 ? buf_printf(&text, ", %" PRIu64 " failed", m->failed) : SHOAL_OK);
+    }
+    CLI_TRY(cli_report(text.failed, &(struct errbuf){ 0 }));
+    printf("%.*s\n", (int)text.len, text.data);
+    return m->failed > 0 ? CLI_FAILED : CLI_OK;
+}
+
+static int run_mirror(struct cli *cli)
+{
+    SCOPED(buf_release) struct buf readers = buf_make(READERS_BYTES_MAX);
+    SCOPED(buf_release) struct buf lines = buf_make(ROWS_BYTES_MAX);
+    struct errbuf why = { 0 };
+    struct stat st;
+    const char *path = cli->words[2];
+    const bool is_folder = stat(path, &st) == 0 && S_ISDIR(st.st_mode);
+    struct shoal_rows rows = { .id = config_string(cli->options, "row-id"),
+                               .text = config_string(cli->options, "row-text"),
+                               .title = config_string(cli->options, "row-title") };
+    if (is_folder && (rows.id != NULL || rows.text != NULL || rows.title != NULL)) {
+        return cli_fail("--row-id, --row-text and --row-title are for JSON Lines");
+    }
+    CLI_TRY(documents_check_metadata(cli));
+    CLI_TRY(print_readers(cli, &readers));
+    CLI_TRY(cli_report(is_folder ? SHOAL_OK : read_lines(path, &lines, &why), &why));
+    rows.lines = lines.data;
+    rows.len = lines.len;
+    const struct shoal_mirror what = {
+        .set = cli->words[1],
+        .rows = is_folder ? NULL : &rows,
+        .folder = is_folder ? path : NULL,
+        .link = config_string(cli->options, "link"),
+        .include = config_string(cli->options, "include"),
+        .exclude = config_string(cli->options, "exclude"),
+        .labels = { config_string(cli->options, "metadata"),
+                    readers.len > 0 ? readers.data : NULL },
+        .allow_empty = config_bool(cli->options, "allow-empty"),
+        .shard_key = config_string(cli->options, "shard-key"),
+        .flags = (config_bool(cli->options, "defer") ? SHOAL_INGEST_DEFER : 0U) |
+                 (config_bool(cli->options, "keep-originals") ? SHOAL_INGEST_KEEP_ORIGINALS : 0U),
+    };
+    struct said said = { .clock = cli->clock };
+    struct shoal_mirrored counts;
+    char text[SHOAL_WHY_MAX];
+    return shoal_mirror(cli->db, cli->words[0], &what, on_mirror_event, &said, &counts, text) == 0
+               ? tell_counts(cli, &counts)
+               : cli_fail(text);
+}
+
+static const struct cli_form mirror_forms[] = {
+    { "mirror NAME SET PATH",
+      "makes a set of documents equal to a file of JSON Lines, standard input (-) or a folder",
+      .run = run_mirror },
+    { 0 },
+};
+
+const struct cli_command cli_mirror_command = {
+    .name = "mirror",
+    .forms = { mirror_forms },
+    .usage = "mirror NAME SET PATH",
     .timeout_ms = 3600000,
     .name_at = 1,
 };

@@ -8,6 +8,7 @@
 #include "rag/background/source_marks.h"
 #include "rag/backlog.h"
 #include "rag/ingest/documents_change.h"
+#include "rag/ingest/documents_moved.h"
 #include "rag/ingest/documents_order.h"
 #include "rag/ingest/documents_text.h"
 #include "rag/parts.h"
@@ -100,6 +101,7 @@ static enum shoal_err put(struct call *call, const void *request, void *reply)
     TRY(call->peer == service_store_peer
             ? source_marks_apply(call, &r)
             : plain_id_check_all(call_strict(call).collection, &r, call->arena));
+    TRY(documents_inherit(call_strict(call), &r));
     call_write_id(call, op_id);
     TRY(documents_put(call->gateway, rag_parts(call->gateway)->ingests, call_strict(call), &r,
                       op_id, reply));
@@ -125,7 +127,9 @@ static enum shoal_err delete_matching(struct call *call, struct documents_reques
     SCOPED(arena_release) struct arena scratch = arena_make(call->arena->max);
     struct strict_request strict = call_strict(call);
     struct query_context ctx = call->ctx;
-    struct documents_query q = { .limit = DOCUMENTS_LIST_DEFAULT, .filter = r->filter };
+    struct documents_query q = { .limit = DOCUMENTS_LIST_DEFAULT,
+                                 .filter = r->filter,
+                                 .with_traces = true };
     uint64_t foreign = 0;
     if (strict.collection->wants_key || strict.collection->groups_len > 1) {
         return err_refuse(&call->why, "shard_key: a filter deletes under one key at a time");

@@ -19,6 +19,12 @@ extern const struct json_type documents_put_type, documents_check_type, document
     documents_readers_type, documents_metadata_type, documents_update_type;
 extern const struct json_type documents_query_type, documents_count_type, show_request_type;
 
+/* Reads the member "documents" of a request that stores some. Each has the document_new_type. */
+SHOAL_MUST_CHECK enum shoal_err documents_take_new(struct json_reader *r, struct json_value body,
+                                                   struct documents_request *out);
+extern const struct json_type document_new_type;
+extern const struct handler put_documents_handler;
+
 extern const struct json_type documents_stored_type, document_outcome_type,
     documents_unchanged_type;
 extern const struct json_type documents_deleted_type, documents_changed_type,

@@ -1,5 +1,6 @@
 /* The JSON of the operations on documents. */
 #include "base/base64.h"
+#include "base/err_json.h"
 #include "base/scope.h"
 #include "extract/extract.h"
 #include "query/readers.h"
@@ -254,6 +255,9 @@ static const struct json_key document_keys[] = {
     { JSON_FIELD_OPT("set", struct document_in, set),
       .description = "The name of the mirrored set that it belongs to." },
     { ALLOW_EMPTY },
+    { JSON_FIELD_OPT("moved_from", struct document_in, moved_from),
+      .description = "The id of a document whose readers and given metadata it gets, if that is "
+                     "stored. The document itself stays." },
     { JSON_FIELD_AS("original", struct document_in, original, kept_object), .take = take_original,
       .description =
           "An object of up to 6 MiB that is only stored. Lists give its member `text` as the "
@@ -290,9 +294,8 @@ static const struct json_key document_keys[] = {
     { JSON_FIELD("line", struct document_in, line), .take = take_line,
       .description = "The line of the file with which `text` begins." },
 };
-static const struct json_type document_type = {
-    .name = "NewDocument", JSON_OBJECT_TYPE(struct document_in, document_keys)
-};
+const struct json_type document_new_type = { .name = "NewDocument",
+                                             JSON_OBJECT_TYPE(struct document_in, document_keys) };
 
 /* A document that cannot be decoded keeps its problem, since the request may skip errors. */
 static enum shoal_err take_document(struct json_reader *r, struct json_value v, void *out)
@@ -427,7 +430,7 @@ static enum shoal_err take_list(struct json_reader *r, struct json_value body, j
     JSON_BY("documents", json_take_seen), .type = &(of), .form = JSON_LIST, .required = true
 
 static const struct json_key put_keys[] = {
-    { DOCUMENTS_OF(document_type), .description = "Up to 1,000 documents." },
+    { DOCUMENTS_OF(document_new_type), .description = "Up to 1,000 documents." },
     { JSON_FIELD_OPT("files_done", struct documents_request, files_done), .max = UINT64_MAX,
       .description = "How many files the client has sent so far." },
     { JSON_FIELD_OPT("files_total", struct documents_request, files_total), .max = UINT64_MAX,
@@ -445,14 +448,20 @@ static const struct json_key put_keys[] = {
 };
 
 /* A collection that cannot hold documents is refused first, whatever the body has. */
-static enum shoal_err take_put(struct json_reader *r, struct json_value body, void *out)
+enum shoal_err documents_take_new(struct json_reader *r, struct json_value body,
+                                  struct documents_request *out)
 {
     const struct call *call = r->context;
     uint32_t space = 0;
     if (call != NULL) {
         TRY(passages_space(call->part, &space, r->why));
     }
-    TRY(take_list(r, body, take_document, out));
+    return take_list(r, body, take_document, out);
+}
+
+static enum shoal_err take_put(struct json_reader *r, struct json_value body, void *out)
+{
+    TRY(documents_take_new(r, body, out));
     struct slice unknown = { NULL, 0 };
     struct json_reader own = { .why = r->why, .manner = r->manner, .ignored = &unknown };
     TRY(JSON_READ(&own, body, put_keys, out));
@@ -632,6 +641,9 @@ static const struct json_key query_keys[] = {
           "last. The last two orders read every document that matches." },
     { JSON_FIELD_OPT("descending", struct documents_query, descends),
       .description = "With `true`, the newest or highest come first." },
+    { JSON_FIELD_OPT("with_traces", struct documents_query, with_traces),
+      .description =
+          "With `true`, also the traces that keep the readers of files which are gone." },
     { JSON_FIELD_OPT("with_text", struct documents_query, with_text),
       .description = "With `true`, each has its `text`. A page then ends after 8 MiB of them." },
     { REQUEST_SHARD_KEY },
@@ -695,6 +707,8 @@ static const struct json_key outcome_keys[] = {
       .description = "Why it was skipped." },
     { JSON_FIELD("code", struct document_outcome, code), .if_empty = JSON_LEFT_OUT,
       .description = "The code of that error." },
+    { JSON_FIELD_AS("cause", struct document_outcome, cause, err_cause_type),
+      .if_empty = JSON_LEFT_OUT, .description = "Its cause, where programs may act on it." },
 };
 const struct json_type document_outcome_type = {
     .name = "DocumentOutcome", JSON_OBJECT_TYPE(struct document_outcome, outcome_keys)
@@ -786,6 +800,9 @@ static const struct json_key info_keys[] = {
     { KEPT(struct document_info, warnings, reply_texts_type),
       .description = "The parts of the file that could not be read." },
     { KEPT(struct document_info, file, kept_file) },
+    { JSON_FIELD("chunking_changed", struct document_info, has_other_chunking),
+      .if_empty = JSON_LEFT_OUT,
+      .description = "`true` if it was cut with another `chunk_words` than the collection has." },
     { JSON_FIELD("whole", struct document_info, is_whole),
       .description = "Whether all its parts have arrived." },
     { KEPT(struct document_info, original, kept_object),
