@@ -18,6 +18,7 @@ import zipfile
 import zlib
 from collections.abc import Iterator
 from typing import Any
+from unittest.mock import ANY
 from urllib.parse import quote
 
 import numpy as np
@@ -163,7 +164,8 @@ def test_an_upload_gives_what_ingest_gives(server: Shoald, tmp_path: pathlib.Pat
 
     def documents() -> list[Any]:
         shown = [show(server, name) for name in files] + [show(server, "d/long.md", 1)]
-        return [{k: v for k, v in d.items() if k not in ("source", "stored")} for d in shown]
+        own = "source", "stored", "version", "created", "updated"
+        return [{k: v for k, v in d.items() if k not in own} for d in shown]
 
     results = {name: put(server, name, content) for name, content in files.items()}
     assert "bad.pdf" in results["d/all.zip"]["warnings"][0]
@@ -191,7 +193,7 @@ def test_a_file_that_cannot_be_read_is_refused_with_its_reason(server: Shoald) -
         status, answer = server.call("PUT", f"{API}/files/a.pdf", content)
         assert status == 422 and reason in answer["status"]["error"]
     assert get(server, "a.pdf")[1] == LEASE
-    assert put(server, "empty.txt", b"") == {"id": "empty.txt", "chunks": 0}
+    assert server.call("PUT", f"{API}/files/empty.txt", b"")[0] == 422
     assert server.call("PUT", "/v1/collections/none/files/a.pdf", LEASE)[0] == 404
 
 
@@ -294,7 +296,8 @@ def test_an_original_is_in_no_count_and_goes_with_its_document(nodes: list[Shoal
     put(server, "a.md", in_two_parts("Second."))
     assert get(server, "a.md")[1] == in_two_parts("Second.")
     server.ok("PATCH", "/collections/c", {"keep_originals": False})
-    assert put(server, "a.md", in_two_parts("Third.")) == {"id": "a.md", "chunks": 2}
+    stored = put(server, "a.md", in_two_parts("Third."))
+    assert stored == {"id": "a.md", "status": "replaced", "version": ANY, "chunks": 2}
     assert_gone()
     assert "file" not in show(server, "a.md")
 
@@ -303,7 +306,8 @@ def test_a_file_over_the_limit_is_stored_without_its_original(nodes: list[Shoald
                                                               tmp_path: pathlib.Path) -> None:
     fits, over = pdf_of_size(LIMIT), pdf_of_size(LIMIT + 1)
     warning = "its original is not kept: the limit is 16 MiB"
-    assert put(server, "over.pdf", over) == {"id": "over.pdf", "chunks": 1, "warnings": [warning]}
+    assert put(server, "over.pdf", over) == {"id": "over.pdf", "status": "added", "version": ANY,
+                                             "chunks": 1, "warnings": [warning]}
     status, answer, _ = get(server, "over.pdf")
     assert status == 404 and b"16 MiB" in answer
     (tmp_path / "fits.pdf").write_bytes(fits)
