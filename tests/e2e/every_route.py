@@ -346,6 +346,10 @@ MODEL_REQUESTS = {
     "POST /v1/collections/{c}/documents/update": (
         "/v1/collections/docs/documents/update",
         {"documents": [{"id": "b", "metadata": {"n": 2}, "expires_at": "never"}]}),
+    "POST /v1/collections/{c}/documents/mirror": (
+        "/v1/collections/docs/documents/mirror",
+        {"set": "s", "documents": [{"id": "s/1", "text": "A record."}], "keep": ["s/2"],
+         "from": "s", "before": "t", "more": False}),
     "POST /v1/collections/{c}/documents/delete": ("/v1/collections/docs/documents/delete",
                                                   {"documents": ["a", "c"]}),
     "POST /v1/collections/{c}/documents/erase": ("/v1/collections/docs/documents/erase",
