@@ -13,7 +13,7 @@ from test_split import shoal
 
 def stored(server, name):
     """Counts the points of a collection with the hidden ones."""
-    lines = re.findall(r"^shoal_shard_points\{(.*)\} (\d+)", server.ok("GET", "/metrics"), re.M)
+    lines = re.findall(r"\nshoal_shard_points\{(.*)\} (\d+)", server.ok("GET", "/metrics"))
     return sum(int(count) for labels, count in lines if f'"{name}"' in labels)
 
 

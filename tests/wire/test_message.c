@@ -196,13 +196,14 @@ static void test_fields_of_a_later_version_are_skipped(void **state)
     struct mp_writer w;
     buf_init(&head, 4096);
     mp_writer_init(&w, &head);
-    mp_put_array(&w, 8);
+    mp_put_array(&w, 9);
     mp_put_u64(&w, 16);
     mp_put_str(&w, SLICE_LIT("{}"));
     mp_put_bool(&w, true);
     mp_put_u64(&w, 7);
     mp_put_u64(&w, 0);
     mp_put_bool(&w, true);
+    mp_put_bool(&w, false);
     (void)buf_append_str(&head, "\x81"); /* a map of one pair */
     mp_put_cstr(&w, "new");
     mp_put_array(&w, 2);
@@ -242,11 +243,12 @@ static void test_freshness_travels_with_every_read(void **state)
         buf_init(&reply, WIRE_MESSAGE_MAX);
         arena_init(&arena, ARENA_MAX);
         q.fresh = (struct shard_fresh){ .latest = true, .since = 77 };
+        q.sees_hidden = true;
         assert_true(shard_request_reads(q.kind));
         assert_int_equal(wire_encode_shard(&message, &meta_sample, &q), SHOAL_OK);
         assert_int_equal(frame_decode(buf_slice(&message), &f, NULL), SHOAL_OK);
         assert_int_equal(wire_decode_shard(&f, &arena, &got, NULL), SHOAL_OK);
-        assert_true(got.fresh.latest);
+        assert_true(got.fresh.latest && got.sees_hidden);
         assert_int_equal(got.fresh.since, 77);
         assert_int_equal(wire_reply_shard(&reply, &f, q.kind, &a), SHOAL_OK);
         assert_int_equal(wire_read_shard(buf_slice(&reply), q.kind, &arena, &got_answer, NULL),
