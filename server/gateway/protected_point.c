@@ -51,6 +51,7 @@ enum shoal_err protected_point_read(const struct collection *c, const struct sha
     const struct json_value payload = json_root(doc);
     const struct slice tenant = json_string_or(payload, READERS_TENANT, "");
     out->is_draft = json_get(payload, HIDES_MEMBER, &v);
+    out->has_tenant_list = json_get(payload, READERS_TENANT, &v) && json_kind(v) == JSON_ARRAY;
     out->tenant = tenant.len == 0 ? 0 : protection_key(0, tenant);
     if (json_get_string(payload, "document", &document) && json_get_u64(payload, "chunk", &chunk)) {
         name_document(shard_key, &record->id, tenant, document, out);

@@ -17,6 +17,7 @@ struct protected_point {
     uint64_t document;
     uint64_t tenants_document; /* the same for a tenant's point whose id does not tell so */
     uint64_t tenant;
+    bool has_tenant_list; /* Its payload has several in that place. */
     bool is_head, is_draft;
     struct slice readers; /* JSON; null: everybody */
 };

@@ -179,22 +179,39 @@ static bool is_erased(const struct obeying *o, const struct protected_point *poi
            (point->tenant != 0 && protections_find(&o->logged, tenants, point->tenant) != NULL);
 }
 
-/* A stored response goes with each tenant whose documents it has read. */
-static enum shoal_err quotes_erased(const struct obeying *o, struct slice payload, bool *out)
+static bool lists_erased(const struct obeying *o, struct json_value payload, const char *member,
+                         uint64_t within)
+{
+    const uint64_t scope = protection_scope(PROTECT_TENANTS, SLICE_LIT(""));
+    struct json_value v;
+    struct slice name;
+    if (!json_get(payload, member, &v)) {
+        return false;
+    }
+    for (struct json_iter it = json_iter(v); json_next(&it, NULL, &v);) {
+        if (json_string(v, &name) &&
+            protections_find(&o->logged, scope, protection_key(within, name)) != NULL) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* A point goes with each tenant that it lists, and a stored response with each whose documents it
+ * has read, as in server/background/tenant_sweep.c. */
+static enum shoal_err shares_erased(const struct obeying *o, const struct protected_point *point,
+                                    struct slice payload, bool *out)
 {
     SCOPED(json_free) struct json_doc *doc = NULL;
-    struct json_value v;
-    struct slice label;
+    const bool is_internal = collection_is_internal(o->seal.saved_name);
     *out = false;
-    if (!collection_is_internal(o->seal.saved_name) || payload.len == 0) {
+    if (payload.len == 0 || (!is_internal && !point->has_tenant_list)) {
         return SHOAL_OK;
     }
     TRY(json_parse(payload, &doc, NULL));
-    if (json_get(json_root(doc), QUOTED_TENANTS_MEMBER, &v)) {
-        for (struct json_iter it = json_iter(v); json_next(&it, NULL, &v);) {
-            *out = *out || (json_string(v, &label) && is_erased_label(&o->logged, label, 0));
-        }
-    }
+    *out = lists_erased(o, json_root(doc), READERS_TENANT, 0) ||
+           (is_internal &&
+            lists_erased(o, json_root(doc), QUOTED_TENANTS_MEMBER, PROTECTION_OF_LABELS));
     return SHOAL_OK;
 }
 
@@ -345,9 +362,9 @@ static enum shoal_err obey_page(struct shard_pass *pass, const struct query_reco
             TRY(expire_draft(pass, &page->records[i].id, why));
             continue;
         }
-        bool quotes = false;
-        TRY(quotes_erased(pass->o, page->records[i].payload, &quotes));
-        if (quotes || is_erased(pass->o, &point)) {
+        bool is_shared = false;
+        TRY(shares_erased(pass->o, &point, page->records[i].payload, &is_shared));
+        if (is_shared || is_erased(pass->o, &point)) {
             changes[i] = PROTECTION_ERASED;
             continue;
         }

@@ -78,7 +78,7 @@ def site(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Site]:
 def test_every_way_to_restore_points(site: Site, way: str) -> None:
     name = way.replace(" ", "-")
     site.create(name, {1: {}, 2: {}, 3: {}, 4: {}, 5: {"tenant": f"{name}.gone"}, 6: {"n": 6},
-                       7: {}, 8: {}}, shard_number=2)
+                       7: {}, 8: {}, 9: {"tenant": ["other", f"{name}.gone"]}}, shard_number=2)
     site.ok("POST", "/v1/snapshots", {"collection": name})
     whole = site.snapshot(name)
     shards = [site.snapshot(name, f"/shards/{n}") for n in range(2)]
@@ -254,7 +254,14 @@ def test_documents_and_sources_on_a_new_cluster(tmp_path: pathlib.Path) -> None:
                 store(a, name, long, ada)
             store(a, "upload", long, part=0, hash="h")
             a.create(f"vs_zoe~{'0' * 32}", {1: {}})
+            upload = a.key("uma")["key"]
+            form = (b'--b\r\nContent-Disposition: form-data; name="purpose"\r\n\r\nassistants\r\n'
+                    b'--b\r\nContent-Disposition: form-data; name="file"; filename="u.txt"\r\n\r\n'
+                    b'Some words.\r\n--b--\r\n')
+            assert server.call("POST", "/v1/files", form, headers={
+                "api-key": upload, "Content-Type": "multipart/form-data; boundary=b"})[0] == 200
             a.ok("POST", "/v1/snapshots")
+            a.ok("POST", "/v1/tenants/uma/erase")
             a.ok("POST", "/v1/tenants/zoe/erase")
             store(a, "erased", "Another text.")
             a.ok("POST", f"{path}/readers", {"documents": ["closed"], "readers": ["user:hr"]})
@@ -265,7 +272,9 @@ def test_documents_and_sources_on_a_new_cluster(tmp_path: pathlib.Path) -> None:
             a.ok("POST", f"{path}/erase", {"documents": ["erased", "upload", "s/gone.txt"]})
         with serve(tmp_path, "b", *options(provider, tmp_path / "drives")) as server:
             b = Site(server)
-            assert b.call("POST", LATEST, {})[1]["restored"]["collections"] == ["c"]
+            internal, *others = b.call("POST", LATEST, {})[1]["restored"]["collections"]
+            assert others == ["c"]
+            assert b.ok("POST", f"/collections/{internal}/points/count", {})["count"] == 0
             Followed(server, "c", KEY).sync("all")
             rest = {"id": "upload", "text": "The end.", "part": 1, "hash": "h", "last": True}
             assert b.call("PUT", path, {"documents": [rest]})[0] in (400, 409)
