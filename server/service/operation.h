@@ -24,7 +24,6 @@ enum operation_flag {
     OPERATION_REPEATABLE = 256,  /* It writes, and is run again if it meets the split of a shard. */
     OPERATION_GENERATES = 512,   /* It may wait for a language model, and has threads of its own. */
     OPERATION_RIGHTS = 2048,     /* It changes keys or rights, and has threads of its own. */
-    OPERATION_DELETES = 65536,   /* It frees room, so no quota refuses the little that it writes. */
     OPERATION_COMPARES = 1024 /* It compares vectors, and so misses points that wait for theirs. */
 };
 
