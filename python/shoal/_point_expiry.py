@@ -6,27 +6,22 @@ import datetime
 from collections.abc import Mapping, Sequence
 from typing import Any
 
+from ._adding import Duration, Moment, expiry_of
 from .errors import InvalidRequest
 
 
 def expiring(
     payloads: Sequence[Mapping[str, Any] | None],
-    expires_at: datetime.datetime | str | None,
-    ttl: float | datetime.timedelta | None,
+    expires_at: Moment | None,
+    ttl: Duration | None,
 ) -> Sequence[Mapping[str, Any] | None]:
-    """A time without a zone is local, as everywhere in Python. The server checks a text."""
-    if ttl is not None:
-        if expires_at is not None:
-            raise InvalidRequest("give either expires_at or ttl")
-        try:
-            span = ttl if isinstance(ttl, datetime.timedelta) else datetime.timedelta(seconds=ttl)
-            expires_at = datetime.datetime.now(datetime.UTC) + span
-        except (OverflowError, TypeError, ValueError) as error:
-            raise InvalidRequest(f"ttl is {ttl!r}: {error}") from None
-        if span <= datetime.timedelta():
-            raise InvalidRequest(f"ttl is {ttl!r}; it must be over 0")
-    if expires_at is None:
+    """A payload has a time, so a ttl counts from now by this machine's clock."""
+    expiry = expiry_of(expires_at, ttl)
+    if len(expiry) > 1:
+        raise InvalidRequest("give either expires_at or ttl")
+    if "ttl" in expiry:
+        now = datetime.datetime.now(datetime.UTC)
+        expiry = expiry_of(now + datetime.timedelta(seconds=expiry["ttl"]), None)
+    if not expiry:
         return payloads
-    if isinstance(expires_at, datetime.datetime):
-        expires_at = expires_at.astimezone(datetime.UTC).isoformat()
-    return [{**(payload or {}), "_expires_at": expires_at} for payload in payloads]
+    return [{**(payload or {}), "_expires_at": expiry["expires_at"]} for payload in payloads]
