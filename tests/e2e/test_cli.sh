@@ -109,7 +109,7 @@ expect 1 'no such key' key revoke "$id"
 expect 1 'TENANT/KEY' key revoke "${id#*/}"
 expect 1 'rate limits, which a server keeps' limits
 expect 2 'usage: shoal limits' limits ada org
-expect 1 'letters, digits' limits a/b
+expect 1 'without control characters' limits $'a\tb'
 expect 1 'parent of other' tenant delete org
 expect 0 '^deleted ada' tenant delete ada
 
