@@ -338,10 +338,10 @@ enum shoal_err documents_change(struct gateway *g, struct strict_request r,
     };
     const struct op cost = { .kind = OP_SET_PAYLOAD, .points_len = (uint32_t)request->len };
     *out = (struct documents_stored){ .len = request->len };
+    TRY_ALLOC(out->list = arena_array(r.ctx->arena, out->len, sizeof(*out->list)));
     if (r.collection->wants_key || r.collection->groups_len > 1) {
         return err_refuse(r.why, "shard_key: documents are changed under one key at a time");
     }
-    TRY_ALLOC(out->list = arena_array(r.ctx->arena, out->len, sizeof(*out->list)));
     TRY(strict_hold_updates(r, &cost, 1));
     SCOPED(documents_writer_release) struct documents_writer w;
     documents_writer_init(&w, &b, r.collection, op_id);
