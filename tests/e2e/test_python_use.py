@@ -209,7 +209,8 @@ def test_dates_and_numpy_values_are_taken_everywhere(shoal):
         assert points.nearest([1, 2], using="title", limit=np.int64(1), filter=since("day"))
         points.delete(["12"])
         assert points.count() == 0
-        assert db.add(np.array(["a", ""]), ids=np.arange(2), metadatas=[payload] * 2) == ["0", "1"]
+        assert db.add(np.array(["a", ""]), ids=np.arange(2), metadatas=[payload] * 2,
+                      allow_empty=True) == ["0", "1"]
         assert [d.metadata for d in db.documents(filter=since("metadata.day"))] == [stored] * 2
         assert len(db.search("a", limit=np.int64(5), filter=since("metadata.day"))) == 1
         with pytest.raises(shoal.InvalidRequest, match=r"texts\[1\] is None"):

@@ -6,6 +6,7 @@ import datetime
 import importlib
 import json
 import re
+import runpy
 import subprocess
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any
@@ -305,5 +306,7 @@ def test_the_examples_of_the_guide_print_what_it_says(rig: Rig, capsys: Any) -> 
     guide = (ROOT / "docs/records.md").read_text().partition("\n## Expiry")[0]
     blocks = re.findall(r"^```(\w+)\n(.*?)^```", guide, re.MULTILINE | re.DOTALL)
     program = "".join(text for language, text in blocks if language == "python")
-    exec(program.replace('"./data"', f"{rig.url!r}, api_key={KEY!r}"), {})
+    path = rig.top / "guide.py"
+    path.write_text(program.replace('"./data"', f"{rig.url!r}, api_key={KEY!r}"))
+    runpy.run_path(str(path))
     assert capsys.readouterr().out == "".join(text for kind, text in blocks if kind == "text")
