@@ -157,9 +157,11 @@ def test_a_document_beyond_one_entry_of_the_log_changes_at_once(server):
                                headers=OPERATOR)["count"])
 
     docs.put(text=paragraphs("mole"))
-    with Beside(threading.Thread(target=watch)) as beside:
+    beside = Beside(threading.Thread(target=watch))
+    with beside:
         docs.put(text=paragraphs("otter", 450), readers=readers)
-    assert seen <= {3, 450} and docs.stored_points() == docs.info()["chunks"] == 450
+    assert 3 in seen and seen <= {3, 450}
+    assert docs.stored_points() == docs.info()["chunks"] == 450
     docs.ok("POST", "/documents/delete", {"documents": ["a"]})
     assert docs.stored_points() == 0
 
@@ -295,10 +297,11 @@ def test_another_size_of_chunks_is_a_change(server):
 
 
 def test_an_expired_document_is_absent_for_reads_and_writes(docs):
-    past = {"expires_at": "2001-01-01T00:00:00Z", "metadata": {"n": 1}}
-    for store in (lambda: docs.put(text=paragraphs("mole"), **past),
-                  lambda: docs.upload("one", "otter", "heron", **past)):
+    expired = {"id": "a", "expires_at": "2001-01-01T00:00:00Z", "metadata": {"n": 1}}
+    for store in (lambda: docs.put(text=paragraphs("mole")),
+                  lambda: docs.upload("one", "otter", "heron")):
         store()
+        docs.ok("POST", "/documents/update", {"documents": [expired]})
         assert docs.words() == set()
         assert docs.put(text=paragraphs("stoat", 2), if_version=0)["status"] == "added"
         assert docs.words() == {"stoat"} and "metadata" not in docs.info()
