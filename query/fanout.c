@@ -311,7 +311,7 @@ enum shoal_err fanout_error(const struct fanout *f, size_t shard, struct errbuf 
     if (reads && rc == SHOAL_ECONFLICT) {
         rc = SHOAL_EUNAVAILABLE;
         if (f->ctx->stats != NULL) {
-            atomic_store(&f->ctx->stats->met_split, true);
+            atomic_store(&f->ctx->stats->met_change, true);
         }
     }
     return err_receive(why, rc, slice_from_str(err_why(&r->why, r->rc)), r->why.detail);

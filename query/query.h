@@ -41,9 +41,9 @@ struct write_meter;
 struct query_stats {
     _Atomic uint64_t work;   /* steps of filters and edits (base/work.h) */
     _Atomic uint64_t points; /* that writes by filter have chosen, beyond the first of each */
-    /* A read failed with SHOAL_EUNAVAILABLE because a shard was split. It succeeds with the
-     * collection as it is a moment later. */
-    atomic_bool met_split;
+    /* A read failed with SHOAL_EUNAVAILABLE because what it read was replaced: a shard by its
+     * parts, an embedder, or a document. It succeeds when it is run again. */
+    atomic_bool met_change;
     /* It has waited in vain for a model worker, and so does not wait for each further model. */
     atomic_bool has_waited;
 };

@@ -40,14 +40,14 @@ static enum shoal_err read_points(const struct collection *c, const struct query
 {
     SCOPED(collection_unref) struct collection *held = NULL;
     for (;;) {
-        struct query_stats stats = { .met_split = false };
+        struct query_stats stats = { .met_change = false };
         struct query_context watched = *ctx;
         struct collection *newer = NULL;
         watched.stats = &stats;
         const enum shoal_err rc = r->len > 0 ? query_fetch(c, &watched, r->ids, r->len,
                                                            &r->scroll.what, out, why)
                                              : query_scroll(c, &watched, &r->scroll, out, why);
-        if (rc == SHOAL_OK || !atomic_load(&stats.met_split) ||
+        if (rc == SHOAL_OK || !atomic_load(&stats.met_change) ||
             clock_mono_ns(ctx->clock) >= ctx->deadline_ns) {
             return rc;
         }

@@ -131,7 +131,7 @@ static enum shoal_err keep_readers(struct applying *a, const struct op *op,
                                    struct errbuf *why)
 {
     struct slice old;
-    if (op->spaces != OP_KEEPS_READERS) {
+    if (!op->keeps_readers) {
         return SHOAL_OK;
     }
     const enum shoal_err rc = state_payload_get(a->s->state, a->txn, id, &old, why);

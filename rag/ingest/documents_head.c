@@ -314,7 +314,7 @@ enum shoal_err documents_confirm(const struct collection *c, const struct query_
         return SHOAL_OK;
     }
     if (ctx->stats != NULL) {
-        atomic_store(&ctx->stats->met_split, true);
+        atomic_store(&ctx->stats->met_change, true);
     }
     return err_set_about(why, ERR_ABOUT_REQUEST, SHOAL_EUNAVAILABLE,
                          "a document has changed while it was read; repeat the request");

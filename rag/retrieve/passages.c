@@ -481,7 +481,7 @@ static enum shoal_err search_all(struct gateway *g, struct hybrid_search *s,
     }
     rc = search(g, s, scored, why);
     if (s->ctx->stats != NULL && is_dropped(g, s->collection, s->space)) {
-        atomic_store(&s->ctx->stats->met_split, true); /* The request is run again. */
+        atomic_store(&s->ctx->stats->met_change, true); /* The request is run again. */
         err_clear(why);
         return err_set(why, SHOAL_EUNAVAILABLE, "%s", SHARD_SCHEMA_TEXT);
     }

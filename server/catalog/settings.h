@@ -209,7 +209,6 @@ struct access_settings {
     struct slice rules;  /* query/access_rules.h */
     struct slice stamps; /* rules of which passages may still have copies (source_rules.h) */
     struct slice marks;  /* hidden and erased files of sources (source_marks.h) */
-    bool has_erased;     /* Some document was erased. */
 };
 
 enum { SETTINGS_CHUNK_WORDS_MIN = 16, SETTINGS_CHUNK_WORDS_MAX = 4096 };

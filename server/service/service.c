@@ -244,10 +244,10 @@ static enum shoal_err enter(struct call *call)
  */
 static bool retries(struct call *call, enum shoal_err rc)
 {
-    const bool met_split = atomic_exchange(&call->ctx.stats->met_split, false);
+    const bool met_change = atomic_exchange(&call->ctx.stats->met_change, false);
     const bool is_repeatable = call->operation->right == NEEDS_READ ||
                                has_flag(call, OPERATION_REPEATABLE);
-    const bool is_outdated = rc == SHOAL_ESCHEMA || (rc == SHOAL_EUNAVAILABLE && met_split);
+    const bool is_outdated = rc == SHOAL_ESCHEMA || (rc == SHOAL_EUNAVAILABLE && met_change);
     if (!is_outdated || !is_repeatable || call->is_streaming) {
         return false;
     }

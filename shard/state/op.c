@@ -19,7 +19,6 @@
 
 #include "base/bytes.h"
 #include "shard/log/rlog.h"
-#include "shard/state/kept_readers.h"
 
 #include <assert.h>
 #include <inttypes.h>
@@ -72,6 +71,11 @@ bool op_carries_vectors(enum op_kind kind)
     return kind == OP_UPSERT || kind == OP_UPDATE_VECTORS;
 }
 
+bool op_replaces_payloads(enum op_kind kind)
+{
+    return kind == OP_UPSERT || kind == OP_OVERWRITE_PAYLOAD || kind == OP_CLEAR_PAYLOAD;
+}
+
 bool op_is_of_shard(enum op_kind kind)
 {
     return kind == OP_CREATE_INDEX || kind == OP_DELETE_INDEX || kind == OP_SET_SCHEMA ||
@@ -87,10 +91,8 @@ static bool shape_fits(const struct op *op)
     if (op->patches.len > 0 && op->kind != OP_SET_PAYLOAD) {
         return false;
     }
-    if (op_replaces_payloads(op->kind) && op->spaces == OP_KEEPS_READERS) {
-        struct op plain = *op;
-        plain.spaces = 0;
-        return shape_fits(&plain);
+    if (op->keeps_readers && !op_replaces_payloads(op->kind)) {
+        return false;
     }
     if (op_is_of_shard(op->kind)) {
         return op->points_len == 0 && op->filter_json.len == 0 && op->spaces == 0;
@@ -186,8 +188,7 @@ static void put_header(struct buf *out, const struct op *op, const struct layout
     h[4] = OP_VERSION;
     h[5] = (uint8_t)op->kind;
     h[6] = (uint8_t)op->mode;
-    h[7] = (op->patches.len > 0 ? FLAG_PATCHES : 0) |
-           (op->spaces == OP_KEEPS_READERS ? FLAG_KEEPS_READERS : 0);
+    h[7] = (op->patches.len > 0 ? FLAG_PATCHES : 0) | (op->keeps_readers ? FLAG_KEEPS_READERS : 0);
     memcpy(h + 8, op->id, OP_ID_LEN);
     bytes_put_le32(h + 24, op->points_len);
     bytes_put_le32(h + 32, (uint32_t)l->body_len);
@@ -205,7 +206,7 @@ static void put_u32(struct buf *out, size_t n)
 /* For each space: which points have a vector there, and how long these are. */
 static void put_spaces(struct buf *out, const struct op *op, const struct layout *l)
 {
-    put_u32(out, op_carries_vectors(op->kind) ? l->spaces_len : op->spaces & ~OP_KEEPS_READERS);
+    put_u32(out, op_carries_vectors(op->kind) ? l->spaces_len : op->spaces);
     for (uint32_t space = 0; l->spaces_len > 0 && space < SPACES_MAX; space++) {
         if (count_rows(op, space) == 0) {
             continue;
@@ -375,7 +376,7 @@ static enum shoal_err take_header(struct slice bytes, struct op *op, struct layo
     }
     op->kind = (enum op_kind)h[5];
     op->mode = (enum op_mode)h[6];
-    op->spaces = (h[7] & FLAG_KEEPS_READERS) != 0 ? OP_KEEPS_READERS : 0;
+    op->keeps_readers = (h[7] & FLAG_KEEPS_READERS) != 0;
     memcpy(op->id, h + 8, OP_ID_LEN);
     op->points_len = bytes_get_le32(h + 24);
     l->body_len = bytes_get_le32(h + 32);
@@ -437,9 +438,7 @@ static enum shoal_err take_vectors(struct op_reader *c, struct slice rows, struc
                                    struct op *op, struct errbuf *why)
 {
     if (!op_carries_vectors(op->kind)) {
-        const uint32_t spaces = take_u32(c);
-        op->spaces |= spaces;
-        c->failed = c->failed || (spaces & OP_KEEPS_READERS) != 0;
+        op->spaces = take_u32(c);
         return rows.len == 0 ? SHOAL_OK : corrupt(why, "vectors where none belong");
     }
     if (rows.len > 0 && (uintptr_t)rows.data % _Alignof(float) != 0) {

@@ -78,6 +78,9 @@ struct op {
     const struct vectors
         *vectors;    /* OP_UPSERT, OP_UPDATE_VECTORS: points_len; normalised for cosine */
     uint32_t spaces; /* OP_DELETE_VECTORS: a bit each */
+    /* Of an op that replaces payloads: a point keeps its readers unless the new payload has that
+     * member. Nodes know it from CLUSTER_0_7 on. */
+    bool keeps_readers;
     const struct slice *payloads; /* OP_UPSERT: points_len JSON objects, len 0: none;
                                      payload kinds: payloads[0] */
     /* NULL: none. Without points the filter chooses them. With the points of OP_UPSERT and
@@ -93,6 +96,8 @@ struct op {
 
 /* OP_UPSERT and OP_UPDATE_VECTORS, which always have points. */
 bool op_carries_vectors(enum op_kind kind);
+/* OP_UPSERT, OP_OVERWRITE_PAYLOAD and OP_CLEAR_PAYLOAD. */
+bool op_replaces_payloads(enum op_kind kind);
 /* Whether an op of this kind changes the shard itself (indexes, schema) and not its points. */
 bool op_is_of_shard(enum op_kind kind);
 /* How many payloads an op of this kind has. */

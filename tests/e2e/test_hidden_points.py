@@ -1,7 +1,5 @@
 """Hidden points where they are hardest to keep: beside a split, and on a full disk."""
 
-import re
-
 from provider import Provider
 from shoald import Shoald, until
 from test_expiry import PAST, create, in_seconds, put
@@ -9,12 +7,6 @@ from test_full_disk import Books, disk, is_full  # noqa: F401
 from test_full_disk import create as create_large
 from test_records import Records
 from test_split import shoal
-
-
-def stored(server, name):
-    """Counts the points of a collection with the hidden ones."""
-    lines = re.findall(r"\nshoal_shard_points\{(.*)\} (\d+)", server.ok("GET", "/metrics"))
-    return sum(int(count) for labels, count in lines if f'"{name}"' in labels)
 
 
 def with_documents(server):
@@ -28,7 +20,7 @@ def test_a_split_keeps_what_is_staged_hidden(tmp_path):
         docs = with_documents(server)
         docs.upload("one", "otter", "otter")
         docs.upload("two", "heron", last=False)
-        assert stored(server, docs.name) > len(docs.points())
+        assert docs.stored_points() > len(docs.points())
         shoal(server, "split", f"{docs.name}/0")
         assert docs.words() == {"otter"}
         docs.upload("two", "stoat", begin=1)
@@ -45,4 +37,5 @@ def test_a_full_disk_deletes_a_large_document_and_what_expires(disk):  # noqa: F
         put(server, "brief", {1: {}, 2: {"_expires_at": PAST}, 3: {"_expires_at": in_seconds(3)}})
         is_full(*Books(server).upsert_until_full())
         assert docs.ok("POST", "/documents/delete", {"documents": ["a"]})["deleted"] == 1
-        until(lambda: stored(server, docs.name) == 0 and stored(server, "brief") == 1, [server])
+        brief = Records(server, {}, "brief")
+        until(lambda: docs.stored_points() == 0 and brief.stored_points() == 1, [server])

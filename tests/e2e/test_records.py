@@ -62,8 +62,10 @@ class Records:
                               headers=self.headers)["points"]
 
     def stored_points(self):
-        """Also those that are hidden."""
-        return self.server.ok("GET", f"/collections/{self.name}", headers=OPERATOR)["points_count"]
+        """Counts those that are hidden, too."""
+        metrics = self.server.ok("GET", "/metrics", headers=OPERATOR if self.headers else None)
+        lines = re.findall(r"\nshoal_shard_points\{(.*)\} (\d+)", metrics)
+        return sum(int(count) for labels, count in lines if f'"{self.name}"' in labels)
 
     def words(self):
         """The words of the versions that a scroll, a search and a read give. They must agree."""

@@ -38,7 +38,7 @@ static enum shoal_err meet_a_split_once(struct call *base)
     assert_int_equal(call_defer(base, count_release, call), SHOAL_OK);
     call_write_id(base, call->ids[call->runs]);
     base->is_streaming = base->wants_events;
-    atomic_store(&base->ctx.stats->met_split, call->runs == 0);
+    atomic_store(&base->ctx.stats->met_change, call->runs == 0);
     return call->runs++ == 0 ? SHOAL_EUNAVAILABLE : SHOAL_OK;
 }
 

@@ -7,7 +7,6 @@
 #include "server/module.h"
 #include "server/service/points/expiry_check.h"
 #include "shard/filter/filter.h"
-#include "shard/state/kept_readers.h"
 
 /* Payloads had a member of this name before it meant anything, so any value is stored. */
 static bool has_odd_readers(const struct op *op)
@@ -49,10 +48,8 @@ enum shoal_err points_write(struct call *call, const struct collection *c, struc
     for (size_t i = 0; i < sizeof(nth); i++) {
         op->id[i] ^= (uint8_t)(nth >> 8 * i);
     }
-    if (c->has_readers && op_replaces_payloads(op->kind) &&
-        directory_version(call_directory(call)) >= CLUSTER_0_7) {
-        op->spaces = OP_KEEPS_READERS;
-    }
+    op->keeps_readers = c->has_readers && op_replaces_payloads(op->kind) &&
+                        directory_version(call_directory(call)) >= CLUSTER_0_7;
     const enum shoal_err rc = server_module.write_points != NULL
                                   ? server_module.write_points(call, c, op, out)
                                   : query_write(c, &call->ctx, op, call_until(call), out,

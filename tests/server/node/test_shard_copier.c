@@ -273,7 +273,7 @@ static void test_a_request_that_meets_a_closed_shard_is_to_be_repeated(void **st
     assert_int_equal(query_write(f->to, &ctx, &op, SHARD_VISIBLE, &written, &why),
                      SHOAL_EUNAVAILABLE);
     assert_int_equal(query_count(f->to, &ctx, NULL, &count, &why), SHOAL_EUNAVAILABLE);
-    assert_true(stats.met_split);
+    assert_true(stats.met_change);
 }
 
 /* --- writers ---------------------------------------------------------------------------------- */
