@@ -1,10 +1,13 @@
 #include "server/service/write_charge.h"
 
 #include "base/json/json_members.h"
+#include "base/point/readers_member.h"
 #include "query/own.h"
 #include "server/auth/owners.h"
 #include "server/limits/storage_quota.h"
 #include "server/service/service.h"
+
+#define FEW_READERS_BYTES 1024U
 
 /* Gives the tenant whose points the collection's part or the vector store has, or no name. */
 static enum shoal_err find_owner(const struct caller *caller, const struct collection *c,
@@ -20,6 +23,16 @@ static enum shoal_err find_owner(const struct caller *caller, const struct colle
     }
     (void)slice_put(out->text, sizeof(out->text), 0, name);
     return SHOAL_OK;
+}
+
+/* No quota keeps a point open. The list replaces the former one, so the excess stays small. */
+static bool sets_few_readers(const struct op *op)
+{
+    SCOPED(json_free) struct json_doc *patch = NULL;
+    struct json_value readers;
+    return op->kind == OP_SET_PAYLOAD && op->payloads[0].len <= FEW_READERS_BYTES &&
+           json_parse(op->payloads[0], &patch, NULL) == SHOAL_OK &&
+           json_len(json_root(patch)) == 1 && json_get(json_root(patch), READERS_MEMBER, &readers);
 }
 
 static enum shoal_err pay(struct write_charge *charge, struct budget *budget, uint64_t bytes,
@@ -53,7 +66,7 @@ static enum shoal_err run(struct write_meter *meter, const struct collection *c,
     TRY(write_meter_op_bytes(c, ctx, op, &bytes, why));
     /* An original follows its document's commit, which a refusal could not take back. It came with
      * the request, so the excess is at most one body. */
-    hold.may_exceed = op->kind == OP_ATTACH && charge->has_written;
+    hold.may_exceed = (op->kind == OP_ATTACH && charge->has_written) || sets_few_readers(op);
     hold.excused = atomic_fetch_add(&charge->excused, hold.may_exceed ? bytes : 0);
     TRY(storage_quotas_admit(quotas, tenant, bytes, ctx->deadline_ns, &hold, why));
     const enum shoal_err paid = pay(charge, ctx->budget, bytes, why);

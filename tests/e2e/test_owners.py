@@ -212,6 +212,16 @@ def test_a_full_tenant_deletes_a_document_in_parts(site: Site, route: str) -> No
     until(lambda: used(site, route) == 0, [site.server])
 
 
+def test_a_full_tenant_closes_a_document(site: Site) -> None:
+    site.create("closer")
+    client = site.client(acting(KEY, tenant="closer", user="ann"))
+    client.put(id="a", text="A text.")
+    site.operator.ok("PATCH", tenant_path("closer"), {"limits": "disk=stored_bytes:1"})
+    assert client.call("POST", f"{DOCUMENTS}/metadata",
+                       {"documents": ["a"], "metadata": {"n": 1}})[0] == 429
+    client.ok("POST", f"{DOCUMENTS}/readers", {"documents": ["a"], "readers": ["user:ann"]})
+
+
 def test_children_share_their_parents_quota_and_a_dry_run_counts(site: Site) -> None:
     site.create("group", limits="disk=stored_bytes:10000; try=stored_bytes:10,dry_run")
     statuses = []
