@@ -100,7 +100,8 @@ def test_a_long_document_is_stored_read_in_pieces_and_deleted(server):
     text = "".join(f"# Berth {i}\n\nBerth {i} is free.\n\n" for i in range(50))
     stored = use(server, "put_documents",
                  documents=[{"id": "berths", "text": text, "type": "text/markdown"}])
-    assert stored == {"documents": [{"id": "berths", "chunks": 50}]}
+    assert stored["documents"][0].pop("version") > 0
+    assert stored == {"documents": [{"id": "berths", "status": "added", "chunks": 50}]}
     first = use(server, "get_document", document="berths")
     rest = use(server, "get_document", document="berths", skip=40)
     assert (len(first["passages"]), first["passages_left"]) == (40, 10)

@@ -232,7 +232,7 @@ def test_wrong_requests_are_told_what_to_mend(server):
     store(server, "notes", {"new.md": STEPS})
     offset = next(pages(server, "read", "new.md", max_bytes=100))["next_offset"]
     server.ok("PUT", "/v1/collections/notes/documents",
-              {"documents": [{"id": "new.md", "text": "", "original": {}}]})
+              {"documents": [{"id": "new.md", "text": "", "allow_empty": True}]})
     assert call(server, "read", "new.md", offset=offset)[0] == 409
     assert (read(server, "new.md"), outline(server, "new.md")) == ("", [])
 

@@ -85,17 +85,18 @@ static void test_documents_are_read_and_cut(void **state)
     assert_int_equal(parse(f, "{\"documents\":[{\"id\":\"a\",\"text\":\"One. Two.\"},"
                               "{\"id\":\"b\",\"type\":\"text/markdown\",\"hash\":\"h\","
                               "\"text\":\"# Top\\n\\nSome words.\",\"metadata\":{\"k\":[1]}},"
-                              "{\"id\":\"c\",\"title\":\"T\",\"text\":\"\",\"metadata\":null}]}"),
+                              "{\"id\":\"c\",\"title\":\"T\",\"text\":\"\",\"metadata\":null,"
+                              "\"allow_empty\":true}]}"),
                      SHOAL_OK);
     assert_int_equal(f->in.len, 3);
-    assert_int_equal(f->in.chunks_len, 2);
+    assert_int_equal(f->in.chunks_len, 3);
     assert_int_equal(f->in.list[0].hash.len, 16);
     assert_true(slice_is(f->in.list[0].chunks[0].text, "One. Two."));
     assert_true(slice_is(f->in.list[1].hash, "h"));
     assert_true(slice_is(f->in.list[1].title, "Top"));
     assert_true(slice_is(f->in.list[1].metadata, "{\"k\":[1]}"));
     assert_true(slice_is(f->in.list[2].title, "T"));
-    assert_int_equal(f->in.list[2].chunks_len, 0);
+    assert_int_equal(f->in.list[2].chunks[0].text.len, 0);
 }
 
 static void test_the_same_text_gives_the_same_hash_and_another_another(void **state)
