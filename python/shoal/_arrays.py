@@ -8,6 +8,7 @@ import sys
 import uuid
 from array import array
 from collections.abc import Iterable, Iterator, Mapping, Sequence
+from contextlib import suppress
 from ctypes import byref, c_char
 from typing import TYPE_CHECKING, Any, Union
 
@@ -196,3 +197,12 @@ def batches(sizes: Sequence[int], len_max: int, size_max: int) -> Iterator[slice
         total += size
     if begin < len(sizes):
         yield slice(begin, len(sizes))
+
+
+def point_ids_among(ids: Iterable[Any]) -> list[PointId]:
+    """Leaves out those that no point can have."""
+    found: list[PointId] = []
+    for id in ids:
+        with suppress(InvalidRequest):
+            found += to_point_ids([id])
+    return found

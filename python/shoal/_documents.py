@@ -9,7 +9,7 @@ from typing import Any
 
 from . import _adding, _ingest
 from ._adding import Content, Duration, Moment
-from ._arrays import inexact_integer, to_document_id
+from ._arrays import inexact_integer, point_ids_among, to_document_id
 from ._connection import Connection
 from ._ingest import OnProgress
 from .errors import InvalidRequest
@@ -219,7 +219,29 @@ class DocumentWriting(ABC):
     def _change(self, route: str, documents: Iterable[str | int], key: str, **body: object) -> int:
         ids = list(dict.fromkeys(map(to_document_id, documents)))
         bodies = ({"documents": part, **body} for part in _parts(ids, DOCUMENTS_MAX))
-        return sum(self._call("POST", f"/documents/{route}", each)[key] for each in bodies)
+        found: int = sum(self._call("POST", f"/documents/{route}", each)[key] for each in bodies)
+        if found < len(ids):
+            self._points_but_no_passages(ids)
+        return found
+
+    def _points_but_no_passages(self, ids: Iterable[Any]) -> list[Any]:
+        """Gives the points that have these ids. That of a search's hit is refused."""
+        asked = point_ids_among(ids)
+        points = [
+            point
+            for part in (_parts(asked, DOCUMENTS_MAX) if asked else ())
+            for point in self._call(
+                "POST", "/points", {"ids": part, "with_payload": ["document", "chunk"]}
+            )
+        ]
+        for point in points:
+            payload = point.get("payload") or {}
+            if {"document", "chunk"} <= payload.keys():
+                raise InvalidRequest(
+                    f"{point['id']} is a passage of the document {payload['document']!r}; "
+                    "give a hit's `document`, and not its `id`"
+                )
+        return points
 
     def remove(
         self,
@@ -248,12 +270,14 @@ class DocumentWriting(ABC):
             return self._change("delete", documents, "deleted", **_key(shard_key))
         return int(self._call("POST", "/documents/delete", body | _key(shard_key))["deleted"])
 
-    def set_readers(self, *documents: str, readers: Readers) -> int:
+    def set_readers(
+        self, *documents: str, readers: Readers, shard_key: ShardKey | None = None
+    ) -> int:
         """Says who may read the documents, and gives how many there are.
 
         :param readers: names such as "user:ada" and "group:sales", or the word "everybody".
         """
-        return self._change("readers", documents, "changed", readers=readers)
+        return self._change("readers", documents, "changed", readers=readers, **_key(shard_key))
 
     def set_metadata(
         self,

@@ -8,6 +8,7 @@ from urllib.parse import quote
 
 from ._arrays import to_document_id
 from ._connection import Connection
+from ._documents import ShardKey, _key
 
 
 class DocumentErasure(ABC):
@@ -16,12 +17,15 @@ class DocumentErasure(ABC):
     @abstractmethod
     def _call(self, method: str, rest: str, body: object | None = None) -> Any: ...
 
-    def erase(self, *documents: str, tenant: str | None = None) -> dict[str, Any]:
+    def erase(
+        self, *documents: str, tenant: str | None = None, shard_key: ShardKey | None = None
+    ) -> dict[str, Any]:
         """Removes up to 1,000 documents, also from the disks, and gives how many were ``deleted``
         with a ``receipt``."""
         ids = list(dict.fromkeys(map(to_document_id, documents)))
         whose = "" if tenant is None else f"?tenant={quote(tenant, safe='')}"
-        return dict(self._call("POST", f"/documents/erase{whose}", {"documents": ids}))
+        body = {"documents": ids, **_key(shard_key)}
+        return dict(self._call("POST", f"/documents/erase{whose}", body))
 
 
 class TenantErasure:

@@ -5,11 +5,10 @@ from __future__ import annotations
 
 import uuid
 from collections.abc import Iterable, Mapping
-from contextlib import suppress
 from typing import Any, Literal
 
 from . import _filters
-from ._arrays import to_document_id, to_point_ids
+from ._arrays import point_ids_among, to_document_id, to_point_ids
 from ._documents import DocumentWriting, ShardKey, _key, _parts
 from .errors import InvalidRequest
 from .results import Documents, Point, PointId, Points, Table
@@ -34,14 +33,6 @@ _known: dict[tuple[str, str], bool] = {}
 def _listed(ids: Ids) -> list[Any]:
     """A single id is not taken for a list of its characters."""
     return [ids] if isinstance(ids, str) or not isinstance(ids, Iterable) else list(ids)
-
-
-def _point_ids_among(ids: list[Any]) -> list[PointId]:
-    found: list[PointId] = []
-    for id in ids:
-        with suppress(InvalidRequest):
-            found += to_point_ids([id])
-    return found
 
 
 def _checked(of: Kind | None) -> Kind | None:
@@ -78,7 +69,7 @@ class Verbs(DocumentWriting):
         points = Points()
         if of is None:
             was_for_documents = _known.get((self._connection.url, self.name))
-            points = self._get_points(_point_ids_among(given), **what)
+            points = self._get_points(point_ids_among(given), **what)
             if was_for_documents is False and len(points) == len(given):
                 return points
             if not self._is_for_documents():
@@ -233,13 +224,7 @@ class Verbs(DocumentWriting):
     def _kind_of(self, ids: list[Any]) -> Kind:
         if not self._is_for_documents():
             return "points"
-        points = self._get_points(_point_ids_among(ids), with_payload=["document", "chunk"])
-        for point in points:
-            if point.payload and {"document", "chunk"} <= point.payload.keys():
-                raise InvalidRequest(
-                    f"{point.id} is a passage of the document {point.payload['document']!r}; "
-                    "give a hit's `document`, and not its `id`"
-                )
+        points = self._points_but_no_passages(ids)
         if points and self._get_documents(ids, with_text=False):
             raise InvalidRequest(f"these ids name documents and points; {SAY_WHICH}")
         return "points" if points else "documents"

@@ -4,6 +4,7 @@
 #include "base/scope.h"
 #include "rag/ingest/documents_head.h"
 #include "shard/filter/filter_term.h"
+#include "sync/store.h"
 
 #include <stdlib.h>
 
@@ -41,6 +42,38 @@ static bool stays(const struct mirror_kept *kept, const struct document_info *d)
            bsearch(&d->id, kept->ids, kept->len, sizeof(d->id), order_slice) != NULL;
 }
 
+/* A closed document leaves a trace, so that a record which returns is closed again. No quota refuses
+ * that, since it frees room. */
+static enum shoal_err remove_rest(struct gateway *g, struct strict_request r,
+                                  const struct documents_page *page, const struct mirror_kept *kept,
+                                  const uint8_t op_id[OP_ID_LEN], uint64_t *deleted)
+{
+    struct query_context unmetered = *r.ctx;
+    struct document_in *open = arena_array(r.ctx->arena, page->len, sizeof(*open));
+    struct document_in *closed = arena_array(r.ctx->arena, page->len, sizeof(*closed));
+    struct documents_request to_delete = { .list = open };
+    struct documents_request to_empty = { .list = closed };
+    struct documents_stored traces;
+    uint64_t count = 0;
+    TRY_ALLOC(open);
+    TRY_ALLOC(closed);
+    for (const struct document_info *d = page->list; d < page->list + page->len; d++) {
+        if (!stays(kept, d) && d->readers.len == 0) {
+            open[to_delete.len++].id = d->id;
+        } else if (!stays(kept, d)) {
+            closed[to_empty.len++] = (struct document_in){
+                .id = d->id, .hash = SLICE_LIT(STORE_TRACE), .text = SLICE_LIT(""), .may_be_empty = true
+            };
+        }
+    }
+    unmetered.meter = NULL;
+    r.ctx = &unmetered;
+    TRY(to_delete.len == 0 ? SHOAL_OK : documents_delete(g, r, &to_delete, op_id, &count));
+    TRY(to_empty.len == 0 ? SHOAL_OK : documents_put(g, NULL, r, &to_empty, op_id, &traces));
+    *deleted += count + to_empty.len;
+    return SHOAL_OK;
+}
+
 enum shoal_err mirror_delete_rest(struct gateway *g, struct strict_request r, struct slice set,
                                   const struct mirror_kept *kept, const uint8_t op_id[OP_ID_LEN],
                                   uint64_t *deleted)
@@ -55,18 +88,8 @@ enum shoal_err mirror_delete_rest(struct gateway *g, struct strict_request r, st
     r.ctx = &ctx;
     for (bool has_next = true; has_next; arena_reset(&scratch)) {
         struct documents_page page;
-        uint64_t count = 0;
         TRY(documents_list(r, &q, &page));
-        struct document_in *list = arena_array(&scratch, q.limit, sizeof(*list));
-        struct documents_request rest = { .list = list };
-        TRY_ALLOC(list);
-        for (size_t i = 0; i < page.len; i++) {
-            if (!stays(kept, &page.list[i])) {
-                list[rest.len++].id = page.list[i].id;
-            }
-        }
-        TRY(rest.len == 0 ? SHOAL_OK : documents_delete(g, r, &rest, op_id, &count));
-        *deleted += count;
+        TRY(remove_rest(g, r, &page, kept, op_id, deleted));
         has_next = q.has_offset = page.has_next;
         q.offset = page.next;
     }

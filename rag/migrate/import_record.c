@@ -13,16 +13,33 @@ static uint64_t now_s(struct gateway *g)
     return clock_wall_ns(gateway_clock(g)) / NS_PER_S;
 }
 
-enum shoal_err import_record_left(struct gateway *g, const char *collection, uint64_t *left_s)
+static enum shoal_err read_until(struct gateway *g, const char *collection, uint64_t *until)
 {
     SCOPED(catalog_map_unref) struct catalog_map *map = gateway_map(g);
     SCOPED(json_free) struct json_doc *doc = NULL;
     const struct catalog_record *r = catalog_records_find(map, IMPORT_RECORD_KIND,
                                                           slice_from_str(collection));
-    TRY(payload_parse(r == NULL ? SLICE_LIT("") : r->value, &doc));
-    const uint64_t until = json_u64_or(json_root(doc), "until", 0);
+    *until = 0;
+    if (r != NULL) {
+        TRY(payload_parse(r->value, &doc));
+        *until = json_u64_or(json_root(doc), "until", 0);
+    }
+    return SHOAL_OK;
+}
+
+enum shoal_err import_record_left(struct gateway *g, const char *collection, uint64_t *left_s)
+{
+    uint64_t until = 0;
+    TRY(read_until(g, collection, &until));
     const uint64_t now = now_s(g);
     *left_s = until > now ? until - now : 0;
+    return SHOAL_OK;
+}
+
+enum shoal_err import_record_ended(struct gateway *g, const char *collection, uint64_t *end_s)
+{
+    TRY(read_until(g, collection, end_s));
+    *end_s = *end_s <= now_s(g) ? *end_s : 0;
     return SHOAL_OK;
 }
 

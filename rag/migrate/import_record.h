@@ -21,5 +21,8 @@ SHOAL_MUST_CHECK enum shoal_err import_record_renew(struct gateway *g, const cha
 /* Gives the seconds for which an import may still go on, by this process's map. SHOAL_ENOMEM. */
 SHOAL_MUST_CHECK enum shoal_err import_record_left(struct gateway *g, const char *collection,
                                                    uint64_t *left_s);
+/* Gives the time at which the last import could no longer go on, or 0. SHOAL_ENOMEM. */
+SHOAL_MUST_CHECK enum shoal_err import_record_ended(struct gateway *g, const char *collection,
+                                                    uint64_t *end_s);
 
 #endif

@@ -101,24 +101,26 @@ uint64_t migration_run_deadline_ns(const struct migration_run *run)
 
 /* --- records ---------------------------------------------------------------------------------- */
 
+/* The end of an import makes all steps due again. */
 static enum shoal_err count_done(const struct catalog_map *map, const struct catalog_collection *c,
-                                 size_t *out)
+                                 uint64_t import_end_s, size_t *out)
 {
     SCOPED(json_free) struct json_doc *doc = NULL;
     const struct catalog_record *r = catalog_records_find(map, DOCUMENTS_MIGRATED_KIND,
                                                           slice_from_str(c->name));
     TRY(payload_parse(r == NULL ? SLICE_LIT("") : r->value, &doc));
-    *out = json_u64_or(json_root(doc), "shard", 0) == c->shards[0].id
+    *out = json_u64_or(json_root(doc), "shard", 0) == c->shards[0].id &&
+                   json_u64_or(json_root(doc), "import", 0) >= import_end_s
                ? json_u32_or(json_root(doc), "steps", 0)
                : 0;
     return SHOAL_OK;
 }
 
-static enum shoal_err record_done(const struct migration_run *run, size_t done, struct arena *arena)
+static enum shoal_err record_done(const struct migration_run *run, size_t done, uint64_t import_end_s, struct arena *arena)
 {
     struct slice value;
     TRY(JSON_BUILD_IN(arena, &value, KV("shard", run->collection->shards[0].id),
-                      KV("steps", done)));
+                      KV("steps", done), KV_IF(import_end_s > 0, KV("import", import_end_s))));
     return record_put(directory_of(run->migration), DOCUMENTS_MIGRATED_KIND,
                       slice_from_str(run->collection->name), value, RECORD_ANY,
                       migration_run_deadline_ns(run), run->why);
@@ -194,7 +196,7 @@ static enum shoal_err run_step(const struct migration_step *step, struct migrati
 }
 
 static enum shoal_err migrate(struct migration *m, const struct catalog_map *map,
-                              const struct catalog_collection *entry, enum migration_state *state,
+                              const struct catalog_collection *entry, uint64_t import_end_s, enum migration_state *state,
                               struct errbuf *why)
 {
     SCOPED(arena_release) struct arena arena = arena_make(LOOK_BYTES_MAX);
@@ -202,7 +204,7 @@ static enum shoal_err migrate(struct migration *m, const struct catalog_map *map
     struct collection_settings settings;
     struct query_info info;
     size_t done = 0;
-    TRY(count_done(map, entry, &done));
+    TRY(count_done(map, entry, import_end_s, &done));
     TRY(settings_parse(slice_from_str(entry->settings), &arena, &settings, why));
     if (done >= STEPS_LEN || settings.embedder.len == 0) {
         *state = MIGRATION_SETTLED;
@@ -222,7 +224,6 @@ static enum shoal_err migrate(struct migration *m, const struct catalog_map *map
                                            : SHOAL_OK);
         if (left_s > 0) {
             log_debug("the migration waits for an import", LOG_STR("collection", c->name));
-            job_wake_in(&m->job, (left_s + 1) * 1000);
             *state = MIGRATION_RESTING;
             return SHOAL_OK;
         }
@@ -235,7 +236,7 @@ static enum shoal_err migrate(struct migration *m, const struct catalog_map *map
         const enum shoal_err code = run_step(steps[done], &run);
         release_turns(m);
         TRY(code);
-        TRY(record_done(&run, done + 1, &arena));
+        TRY(record_done(&run, done + 1, import_end_s, &arena));
         log_info("a collection's documents have today's form", LOG_STR("collection", c->name),
                  LOG_STR("step", steps[done]->name));
     }
@@ -244,10 +245,26 @@ static enum shoal_err migrate(struct migration *m, const struct catalog_map *map
 
 /* --- the job ---------------------------------------------------------------------------------- */
 
-static bool is_settled(const struct migration *m, uint64_t shard)
+static bool is_settled(const struct migration *m, uint64_t mark)
 {
     return m->settled_len > 0 &&
-           bsearch(&shard, m->settled, m->settled_len, sizeof(shard), order_u64) != NULL;
+           bsearch(&mark, m->settled, m->settled_len, sizeof(mark), order_u64) != NULL;
+}
+
+/* *mark stands for the collection's shards and its last import. */
+static enum shoal_err settle(struct migration *m, const struct catalog_map *map,
+                             const struct catalog_collection *c, uint64_t *mark,
+                             enum migration_state *state, struct errbuf *why)
+{
+    uint64_t left_s = 0;
+    uint64_t import_end_s = 0;
+    TRY(import_record_left(m->gateway, c->name, &left_s));
+    TRY(import_record_ended(m->gateway, c->name, &import_end_s));
+    if (left_s > 0) {
+        job_wake_in(&m->job, (left_s + 1) * 1000);
+    }
+    *mark = c->shards[0].id ^ (import_end_s << 32);
+    return is_settled(m, *mark) ? SHOAL_OK : migrate(m, map, c, import_end_s, state, why);
 }
 
 /* One collection that fails does not hold up the others. The first failure is returned. */
@@ -268,11 +285,10 @@ static enum shoal_err run_round(void *arg, struct errbuf *why)
         }
         enum migration_state state = MIGRATION_SETTLED;
         struct errbuf problem = { 0 };
-        const enum shoal_err code = is_settled(m, c->shards[0].id)
-                                        ? SHOAL_OK
-                                        : migrate(m, map, c, &state, &problem);
+        uint64_t mark = 0;
+        const enum shoal_err code = settle(m, map, c, &mark, &state, &problem);
         if (code == SHOAL_OK && state == MIGRATION_SETTLED) {
-            settled[settled_len++] = c->shards[0].id;
+            settled[settled_len++] = mark;
         } else if (code == SHOAL_ECANCELED || (code == SHOAL_OK && state == MIGRATION_WAITING)) {
             is_waiting = true;
         } else if (code != SHOAL_OK && failure == SHOAL_OK) {

@@ -34,7 +34,7 @@ struct migration {
     struct cluster_lock turns[1 + BACKUP_STORES_MAX];
     size_t turns_len;
     uint64_t yield_ns; /* when the others get their turn; 0: they have it */
-    uint64_t *settled; /* the first shards of the collections that need nothing; ascending */
+    uint64_t *settled; /* the marks of the collections that need nothing; ascending */
     size_t settled_len;
 };
 

@@ -82,7 +82,7 @@ static enum shoal_err head_of(const struct collection *c, const struct passage *
 }
 
 /* The name is quoted, so that it may have any character. */
-static enum shoal_err path_of(struct slice field, struct arena *arena, struct slice *out)
+enum shoal_err recency_path(struct slice field, struct arena *arena, struct slice *out)
 {
     if (field.len == 0) {
         *out = SLICE_LIT("stored");
@@ -143,7 +143,7 @@ static enum shoal_err date_passages(const struct collection *c, const struct que
         asked[len] = heads[i];
         len += !has_id(asked, len, &heads[i]);
     }
-    TRY(path_of(field, ctx->arena, &what.path));
+    TRY(recency_path(field, ctx->arena, &what.path));
     const enum shoal_err fetched = query_fetch(c, ctx, asked, len, &what, &times, why);
     if (query_may_skip(ctx, fetched, why)) { /* The result says that it is partial. */
         err_clear(why);

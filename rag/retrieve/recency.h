@@ -15,6 +15,9 @@
 /* Reads a struct passages_recency. Its field is borrowed from the request. */
 extern const struct json_type recency_type;
 
+/* Gives the path in a head's payload at which the time is read. SHOAL_ENOMEM. */
+SHOAL_MUST_CHECK enum shoal_err recency_path(struct slice field, struct arena *arena,
+                                             struct slice *out);
 /* Sets `dated_s` and `boost` of the candidates, by the heads of their documents. One without a time
  * counts as very old. It blocks. Errors as query_fetch's. */
 SHOAL_MUST_CHECK enum shoal_err recency_measure(const struct collection *c,

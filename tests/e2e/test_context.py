@@ -196,6 +196,7 @@ class Query(ctypes.Structure):
         ("max_tokens", ctypes.c_uint32),
         ("limit", ctypes.c_uint32),
         ("filter", ctypes.c_char_p),
+        ("recency", ctypes.c_char_p),
     )
 
 

@@ -294,3 +294,20 @@ def test_a_closed_file_stays_closed(rig: Rig, way: str) -> None:
         assert sync() == {}
         fill(folder, {new: text})
         assert sync()[new][:2] == (text, HR)
+
+
+def test_a_row_that_returns_is_closed_again(rig: Rig) -> None:
+    docs = rig.new()
+    docs.mirror("s", [row | {"secret": 1} for row in rows("a", "b")])
+    docs.set_readers("a", readers=HR)
+    assert [docs.mirror("s", rows("b")).deleted for _ in range(2)] == [1, 0]
+    assert list(listed(docs)) == ["b"] and "secret" not in str(docs.points())
+    docs.mirror("s", rows("a", "b"))
+    assert listed(docs)["a"].readers == HR
+
+
+def test_a_large_row_that_has_not_changed_keeps_its_version(rig: Rig) -> None:
+    docs = rig.new(chunk_words=4000)
+    large = [{"id": "a", "text": "".join(f"Line {n} has some words.\n\n" for n in range(60000))}]
+    docs.mirror("s", large)
+    assert counts(docs.mirror("s", large)) == (0, 0, 1, 0)

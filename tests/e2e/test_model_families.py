@@ -232,7 +232,7 @@ def test_all_of_a_long_chunk_is_in_its_vector(server):
     for _ in range(2):
         stored = server.ok("PUT", "/v1/collections/split/documents",
                            {"documents": [{"id": "a", "text": whole}]})
-        assert stored["documents"] == [{"id": "a", "chunks": 1}]
+        assert [(d["chunks"], "truncated" in d) for d in stored["documents"]] == [(1, False)]
     assert stored["tokens"] == 0  # The chunk has kept its vector.
     [point] = stored_points(server, "split")
     assert point["payload"]["text"] == whole

@@ -237,6 +237,31 @@ def test_an_import_replaces_another_version(server: Shoald, exported: int, store
     assert points(server) == []
 
 
+@pytest.mark.parametrize("parts", [1, 3])
+def test_an_import_of_an_open_version_leaves_the_document_closed(server: Shoald, parts: int) -> None:
+    store(server, "d", parts)
+    export = sorted(points(server), key=lambda p: p["id"])
+    store(server, "d", 2, word="Other")
+    server.ok("POST", f"{API}/documents/readers", {"documents": ["d"], "readers": HR})
+    for batch in (export[:2], export[2:]):
+        write(server, "PUT", "", {"points": batch})
+        assert all(p.get("_readers") == HR for p in payloads(server))
+    assert len(points(server)) == len(export)
+
+
+@pytest.mark.parametrize("route", ["delete", "erase"])
+def test_a_document_takes_the_passages_of_an_unfinished_import_along(
+        server: Shoald, ada: dict[str, str], route: str) -> None:
+    store(server, "d", 3)
+    strays = [p for p in points(server) if p["payload"]["chunk"] > 0]
+    store(server, "d", 1, word="Other")
+    store(server, "d", 1, headers=ada)
+    write(server, "PUT", "", {"points": [*strays, bare(1, document="d", chunk=1, chunks=2)]})
+    others = [p for p in points(server) if p["id"] == 1 or "tenant" in p["payload"]]
+    server.ok("POST", f"{API}/documents/{route}", {"documents": ["d"]})
+    assert points(server) == others
+
+
 def test_an_export_of_documents_is_imported_whole(server: Shoald, ada: dict[str, str]) -> None:
     store(server, "d", 3)
     store(server, "d", 2, headers=ada)

@@ -5,6 +5,7 @@ import json
 import os
 import subprocess
 import threading
+import uuid
 
 import pytest
 from provider import DIM, Provider, chunk, silence, stream, whole
@@ -518,7 +519,7 @@ def send_secrets(server, name, embedder):
     return [
         status
         for status, _ in (
-            store(server, name, SECRET),
+            store(server, name, f"{SECRET} {uuid.uuid4()}"),  # A stored text needs no model.
             ask(server, name, SECRET, effort="thorough"),
             server.call("POST", f"/v1/collections/{name}/ask", {"question": f"Summarize {SECRET}"}),
             server.call("POST", f"/v1/collections/{name}/search", {"text": question}),

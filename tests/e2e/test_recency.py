@@ -96,3 +96,10 @@ def test_a_wrong_option_is_refused(server, wrong):
     body = {"text": QUESTION, "recency": wrong}
     status, reply = server.call("POST", "/v1/collections/memory/search", body)
     assert status in (400, 422) and "recency" in reply["status"]["error"]
+
+
+@pytest.mark.parametrize("field", ["siad at", "metadata.said at"])
+def test_a_field_that_no_document_has_is_refused(server, field):
+    body = {"text": QUESTION, "recency": BY_DATE | {"field": field}}
+    status, answer = server.call("POST", "/v1/collections/memory/search", body)
+    assert status == 400 and field in answer["status"]["error"]

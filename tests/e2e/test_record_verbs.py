@@ -71,6 +71,14 @@ def test_what_is_ambiguous_is_refused(rig: Rig, docs: Any) -> None:
             docs.add(wrong)
 
 
+def test_the_id_of_a_hit_names_no_document(rig: Rig, docs: Any) -> None:
+    docs.add(["Ada keeps bees."], ids=["bees"])
+    hit = docs.search("bees")[0].id
+    for call in (docs.remove, lambda hit: docs.set_readers(hit, readers=["user:ada"])):
+        with pytest.raises(rig.package.InvalidRequest, match="passage of the document 'bees'"):
+            call(hit)
+
+
 def test_documents_among_vectors_are_found(rig: Rig, docs: Any) -> None:
     mixed = rig.db.create("mixed", dim=docs.info()["config"]["params"]["vectors"]["size"])
     own_point(mixed, 1)
@@ -253,7 +261,8 @@ def test_the_command_line_has_the_verbs(rig: Rig, docs: Any) -> None:
         return done.stdout
 
     run("add", "a.md", MARKUP, "--title=T", "--ttl=1h", "--if-version=0")
-    run("add", "b", "Hens.")
+    assert int(run("add", "b", "Hens.").removeprefix("added b, version ")) > 0
+    run("set", "b", '--metadata={"n": 2}', "--readers=user:boss", fails=True)
     version = json.loads(run("update", "a.md", '--metadata={"n": 1}', "--json"))["version"]
     assert run("get", "a.md") == MARKUP and run("count") == "2\n"
     newest = "--order-by=updated", "--descending", "--limit=1", "--with-text", "--json"
@@ -261,7 +270,8 @@ def test_the_command_line_has_the_verbs(rig: Rig, docs: Any) -> None:
     assert [(d["title"], d["metadata"]) for d in page["documents"]] == [("T", {"n": 1})]
     page = json.loads(run(*newest, "--offset", page["next_offset"]))
     assert page["documents"][0]["text"] == "Hens."
-    for wrong in [], ["--filter={}"], ["b", "--all"], ["a.md", f"--if-version={version - 1}"]:
+    for wrong in ([], ["--filter={}"], ["b", "--all"], ["--all", "--limit=1"],
+                  ["a.md", f"--if-version={version - 1}"]):
         run("delete", *wrong, fails=True)
     assert run("delete", "--all") == "deleted 2 documents\n"
 

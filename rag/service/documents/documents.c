@@ -17,6 +17,7 @@
 #include "rag/service/documents/plain_id.h"
 #include "rag/service/service_store.h"
 #include "shard/filter/filter_term.h"
+#include "rag/service/documents/strays.h"
 
 #include <inttypes.h>
 
@@ -198,6 +199,7 @@ static enum shoal_err delete_documents(struct call *call, const void *request, v
         return delete_matching(call, &r, op_id, reply);
     }
     TRY(documents_delete(call->gateway, call_strict(call), &r, op_id, reply));
+    TRY(strays_delete_if_imported(call, &r));
     return warn_of_tenants(call, &r, reply);
 }
 

@@ -6,6 +6,7 @@
 #include "server/auth/internal_collection.h"
 #include "server/service/admin/erasure.h"
 #include "server/service/admin/point_erasure.h"
+#include "rag/service/documents/strays.h"
 
 /* Uploads and stored responses may repeat the documents. */
 static enum shoal_err erase_retained(struct call *call, const struct documents_request *request,
@@ -57,6 +58,7 @@ static enum shoal_err erase_documents(struct call *call, const void *request, vo
     call_write_id(call, op_id);
     TRY(source_marks_erase(call, documents));
     TRY(documents_delete(call->gateway, call_strict(call), documents, op_id, &out->deleted));
+    TRY(strays_delete(call, documents));
     TRY(log_erased(call, documents));
     if (out->deleted < documents->len) {
         TRY(call_warn(call, "some documents were not found: they are gone already, or have "

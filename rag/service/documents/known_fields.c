@@ -15,6 +15,7 @@
 #include "shard/field/field.h"
 #include "shard/filter/filter_names.h"
 #include "shard/filter/filter_term.h"
+#include "rag/retrieve/recency.h"
 
 #include <stdio.h>
 
@@ -286,4 +287,22 @@ enum shoal_err known_fields_check(struct call *call, const struct filter *filter
 enum shoal_err known_fields_check_anew(struct call *call, const struct filter *filter)
 {
     return check(call, filter, false);
+}
+
+enum shoal_err known_fields_check_recency(struct call *call, const struct passages_recency *recency)
+{
+    struct slice path;
+    const struct filter *undated = NULL;
+    if (recency->field.len == 0) {
+        return SHOAL_OK;
+    }
+    TRY(recency_path(recency->field, call->arena, &path));
+    TRY(filter_is_absent(path, call->arena, &undated, &call->why));
+    const enum shoal_err checked = check(call, undated, true);
+    if (checked != SHOAL_EINVAL) {
+        return checked;
+    }
+    err_clear(&call->why);
+    return err_set(&call->why, checked, "recency.field: no document has `%.*s` in its metadata",
+                         (int)recency->field.len, recency->field.data);
 }

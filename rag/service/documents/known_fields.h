@@ -11,6 +11,7 @@
 #ifndef SHOAL_RAG_SERVICE_DOCUMENTS_KNOWN_FIELDS_H
 #define SHOAL_RAG_SERVICE_DOCUMENTS_KNOWN_FIELDS_H
 
+#include "rag/retrieve/passages.h"
 #include "server/service/call.h"
 
 /* What a head's payload says of its document, without the bookkeeping. It ends with NULL. */
@@ -22,5 +23,8 @@ SHOAL_MUST_CHECK enum shoal_err known_fields_check(struct call *call, const stru
 /* The same for a filter that deletes. It relies on nothing that is remembered. */
 SHOAL_MUST_CHECK enum shoal_err known_fields_check_anew(struct call *call,
                                                         const struct filter *filter);
+/* The same for the field that has the time. Without it all passages would be equally old. */
+SHOAL_MUST_CHECK enum shoal_err known_fields_check_recency(struct call *call,
+                                                           const struct passages_recency *recency);
 
 #endif

@@ -8,7 +8,6 @@
 #include "rag/document_keys.h"
 #include "rag/ingest/documents.h"
 #include "rag/migrate/former_ids.h"
-#include "rag/migrate/import_record.h"
 #include "rag/migrate/stored_point.h"
 #include "rag/payload_index.h"
 #include "rag/service/documents/point_change.h"
@@ -16,7 +15,7 @@
 #include "server/documents/payload.h"
 #include "shard/filter/filter_lookup.h"
 #include "shard/filter/filter_term.h"
-#include "shard/state/kept_readers.h"
+#include "rag/service/documents/point_import.h"
 
 #include <stdlib.h>
 
@@ -403,28 +402,7 @@ static enum shoal_err drop_replaced(struct point_write *w, const struct shard_re
     return delete_dropped(w, &guard, document, &points);
 }
 
-/* The caller has found that some of the points are not stored yet. */
-static enum shoal_err note_import(const struct point_write *w)
-{
-    for (uint32_t i = 0; w->c->embedder[0] != '\0' && i < w->op->points_len; i++) {
-        SCOPED(json_free) struct json_doc *doc = NULL;
-        if (!stored_id_may_be_ours(&w->op->points[i])) {
-            continue;
-        }
-        TRY(payload_parse(w->op->payloads[i], &doc));
-        if (stored_point_is_passage(&w->op->points[i], json_root(doc))) {
-            return import_record_renew(w->call->gateway, w->c->name, w->ctx.deadline_ns, w->why);
-        }
-    }
-    return SHOAL_OK;
-}
-
 /* --- changes ---------------------------------------------------------------------------------- */
-
-struct point_guards {
-    struct shard_guard *list;
-    size_t len;
-};
 
 /* Returns the place of the id that counts in an upsert, which is its last. */
 static size_t place_of(const struct op *op, const struct point_id *id)
@@ -441,7 +419,7 @@ static enum shoal_err check_changes(const struct point_write *w, const struct qu
                                     struct point_guards *out)
 {
     *out = (struct point_guards){ .list = arena_array(w->ctx.arena, page->len,
-                                                      sizeof(*out->list)) };
+                                                      sizeof(*out->list)), .cap = page->len };
     TRY_ALLOC(out->list);
     for (const struct shard_record *r = page->records; r < page->records + page->len; r++) {
         bool is_ours = false;
@@ -491,17 +469,19 @@ static enum shoal_err try_change(struct point_write w, const struct id_list *ids
     w.ctx.arena = &arena;
     TRY(fetch(&w, ids->list, w.op->mode == OP_MODE_INSERT ? 0 : ids->len, w.op->filter, &found));
     TRY(check_changes(&w, &found, &guards));
-    if (w.op->kind == OP_UPSERT && found.len < ids->len) {
-        TRY(note_import(&w));
+    struct op op = *w.op;
+    const size_t replaced = op.kind == OP_UPSERT ? guards.len : 0;
+    if (op.kind == OP_UPSERT && found.len < ids->len) {
+        TRY(point_import_prepare(w.call->gateway, w.c, &w.ctx, &op, &guards, w.why));
     }
-    for (size_t i = 0, g = 0; w.op->kind == OP_UPSERT && g < guards.len; i++) {
+    for (size_t i = 0, g = 0; g < replaced; i++) {
         const struct shard_record *r = &found.records[i];
         if (point_id_compare(&r->id, &guards.list[g].id) == 0) {
             TRY(drop_replaced(&w, r, w.op->payloads[place_of(w.op, &r->id)]));
             g++;
         }
     }
-    return write_op(&w, w.op, guards.list, guards.len);
+    return write_op(&w, &op, guards.list, guards.len);
 }
 
 static enum shoal_err change_by_ids(struct point_write *w, const struct id_list *ids)

@@ -178,6 +178,7 @@ static enum shoal_err search_passages(struct call *call, const void *request, vo
     }
     TRY(hold_to_strict_mode(call, q->is_unlimited ? 1 : q->limit, q->filter));
     TRY(q->takes_any_field ? SHOAL_OK : known_fields_check(call, q->filter));
+    TRY(known_fields_check_recency(call, &q->tuning.recency));
     backlog_enter(call->gateway);
     const enum shoal_err rc = per_document_find(call->gateway, call->part, &call->ctx, &wide, found,
                                                 &call->why);
@@ -446,6 +447,7 @@ enum shoal_err service_ask(struct call *call, const struct ask_request *request,
     TRY(check_question(call, request->question));
     TRY(hold_to_strict_mode(call, request->limit, request->filter));
     TRY(known_fields_check(call, request->filter));
+    TRY(known_fields_check_recency(call, &request->tuning.recency));
     struct ask_request granted = *request;
     TRY(check_model(call, &granted));
     TRY(choose_text(call, &granted));

@@ -73,7 +73,7 @@ static void describe_field(struct json_writer *w, const struct tool_field *f,
 {
     struct json_value items;
     json_open_object(w, f->name);
-    if (f->own != TOOL_OWN_NONE || f->takes_zero) {
+    if (f->own != TOOL_OWN_NONE || (f->takes_zero && f->members == NULL)) {
         JSON_ADD(w, KV("type", f->own != TOOL_OWN_NONE ? own_types[f->own] : "integer"));
     } else if (f->members == NULL) {
         copy_schema(w, schema);
