@@ -301,7 +301,7 @@ def test_a_row_that_returns_is_closed_again(rig: Rig) -> None:
     docs.mirror("s", [row | {"secret": 1} for row in rows("a", "b")])
     docs.set_readers("a", readers=HR)
     assert [docs.mirror("s", rows("b")).deleted for _ in range(2)] == [1, 0]
-    assert list(listed(docs)) == ["b"] and "secret" not in str(docs.points())
+    assert list(listed(docs)) == ["b"] and "secret" not in str(list(docs.points()))
     docs.mirror("s", rows("a", "b"))
     assert listed(docs)["a"].readers == HR
 

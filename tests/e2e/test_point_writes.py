@@ -5,10 +5,12 @@ import contextlib
 import json
 import uuid
 from collections.abc import Iterator
+from pathlib import Path
 from typing import Any
 
 import pytest
 from grpc_calls import Grpc
+from machine_faults import DAY_S, OnMachine, needs_machine
 from shoald import Shoald, rounds, until
 from test_document_writes import tenant
 from test_embedder_change import Embedders
@@ -260,6 +262,24 @@ def test_a_document_takes_the_passages_of_an_unfinished_import_along(
     others = [p for p in points(server) if p["id"] == 1 or "tenant" in p["payload"]]
     server.ok("POST", f"{API}/documents/{route}", {"documents": ["d"]})
     assert points(server) == others
+
+
+@needs_machine
+def test_the_passages_of_an_abandoned_import_go_after_a_day(tmp_path: Path) -> None:
+    with (Embedders() as provider,
+          OnMachine(tmp_path, "a", args=["--provider", f"{provider.url},embedder=old-embed"]) as a):
+        until(lambda: a.call("PUT", API, {"embedder": "old-embed"})[0] == 200, [a])
+        store(a, "d", 1)
+        a.end()
+        a.start()  # The collection's migration is recorded as done.
+        until(lambda: a.times_logged("step=records"), [a])
+        strays = [p for p in points(a) if p["payload"]["chunk"] > 0]
+        a.ok("POST", f"{API}/documents/delete", {"documents": ["d"]})
+        write(a, "PUT", "", {"points": strays})
+        assert strays and len(points(a)) == len(strays)
+        a.machine.set_clock(2 * DAY_S)
+        a.ok("PUT", "/collections/other", {"vectors": {}})  # A change of the catalog wakes the job.
+        until(lambda: points(a) == [], [a])
 
 
 def test_an_export_of_documents_is_imported_whole(server: Shoald, ada: dict[str, str]) -> None:
