@@ -352,7 +352,8 @@ static enum shoal_err commit(struct documents_writer *w, struct part_plan *p,
     TRY(documents_head_read(staged.records->payload, &w->scratch, &first));
     outcome->was_there = head->is_there;
     outcome->is_unchanged = is_stored && slice_equal(first.part_hash, head->part_hash) &&
-                            slice_equal(first.embedder, head->embedder) && (!head->was_deferred || w->batch->ticket.len > 0) &&
+                            slice_equal(first.embedder, head->embedder) &&
+                            (!head->was_deferred || w->batch->ticket.len > 0) &&
                             documents_has_record(&p->d, &p->facts, head);
     if (outcome->is_unchanged) {
         outcome->version = head->record_version;

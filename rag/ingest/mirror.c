@@ -42,8 +42,8 @@ static bool stays(const struct mirror_kept *kept, const struct document_info *d)
            bsearch(&d->id, kept->ids, kept->len, sizeof(d->id), order_slice) != NULL;
 }
 
-/* A closed document leaves a trace, so that a record which returns is closed again. No quota refuses
- * that, since it frees room. */
+/* A closed document leaves a trace, so that a record which returns is closed again. No quota
+ * refuses that, since it frees room. */
 static enum shoal_err remove_rest(struct gateway *g, struct strict_request r,
                                   const struct documents_page *page, const struct mirror_kept *kept,
                                   const uint8_t op_id[OP_ID_LEN], uint64_t *deleted)
@@ -61,9 +61,10 @@ static enum shoal_err remove_rest(struct gateway *g, struct strict_request r,
         if (!stays(kept, d) && d->readers.len == 0) {
             open[to_delete.len++].id = d->id;
         } else if (!stays(kept, d)) {
-            closed[to_empty.len++] = (struct document_in){
-                .id = d->id, .hash = SLICE_LIT(STORE_TRACE), .text = SLICE_LIT(""), .may_be_empty = true
-            };
+            closed[to_empty.len++] = (struct document_in){ .id = d->id,
+                                                           .hash = SLICE_LIT(STORE_TRACE),
+                                                           .text = SLICE_LIT(""),
+                                                           .may_be_empty = true };
         }
     }
     unmetered.meter = NULL;

@@ -116,11 +116,12 @@ static enum shoal_err count_done(const struct catalog_map *map, const struct cat
     return SHOAL_OK;
 }
 
-static enum shoal_err record_done(const struct migration_run *run, size_t done, uint64_t import_end_s, struct arena *arena)
+static enum shoal_err record_done(const struct migration_run *run, size_t done,
+                                  uint64_t import_end_s, struct arena *arena)
 {
     struct slice value;
-    TRY(JSON_BUILD_IN(arena, &value, KV("shard", run->collection->shards[0].id),
-                      KV("steps", done), KV_IF(import_end_s > 0, KV("import", import_end_s))));
+    TRY(JSON_BUILD_IN(arena, &value, KV("shard", run->collection->shards[0].id), KV("steps", done),
+                      KV_IF(import_end_s > 0, KV("import", import_end_s))));
     return record_put(directory_of(run->migration), DOCUMENTS_MIGRATED_KIND,
                       slice_from_str(run->collection->name), value, RECORD_ANY,
                       migration_run_deadline_ns(run), run->why);
@@ -196,8 +197,8 @@ static enum shoal_err run_step(const struct migration_step *step, struct migrati
 }
 
 static enum shoal_err migrate(struct migration *m, const struct catalog_map *map,
-                              const struct catalog_collection *entry, uint64_t import_end_s, enum migration_state *state,
-                              struct errbuf *why)
+                              const struct catalog_collection *entry, uint64_t import_end_s,
+                              enum migration_state *state, struct errbuf *why)
 {
     SCOPED(arena_release) struct arena arena = arena_make(LOOK_BYTES_MAX);
     SCOPED(collection_unref) struct collection *c = NULL;

@@ -35,9 +35,11 @@ const struct config_option cli_options[] = {
     { OPTION("recency", CONFIG_DURATION_MS, "TIME", NULL), .min = 1000,
       .help = "search, context, ask, chat, eval: prefers newer passages, with this half-life." },
     { OPTION("recency-weight", CONFIG_STRING, "X", NULL),
-      .help = "search, context, ask, chat, eval: with --recency, a new passage counts 1 + X times as much; 2 by default." },
+      .help = "search, context, ask, chat, eval: with --recency, a new passage counts 1 + X times "
+              "as much; 2 by default." },
     { OPTION("recency-field", CONFIG_STRING, "NAME", NULL),
-      .help = "search, context, ask, chat, eval: with --recency, the field of the metadata that has the time." },
+      .help = "search, context, ask, chat, eval: with --recency, the field of the metadata that "
+              "has the time." },
     { OPTION("consistency", CONFIG_STRING, "NAME", "one"),
       .help =
           "search, context, ask, chat, eval, grep, outline, read, tables, sql: one reads from any "

@@ -15,9 +15,9 @@
 #include "rag/retrieve/word_index.h"
 #include "rag/service/documents/known_fields.h"
 #include "rag/service/documents/plain_id.h"
+#include "rag/service/documents/strays.h"
 #include "rag/service/service_store.h"
 #include "shard/filter/filter_term.h"
-#include "rag/service/documents/strays.h"
 
 #include <inttypes.h>
 

@@ -3,10 +3,10 @@
 #include "rag/background/retention.h"
 #include "rag/background/source_marks.h"
 #include "rag/service/documents/documents.h"
+#include "rag/service/documents/strays.h"
 #include "server/auth/internal_collection.h"
 #include "server/service/admin/erasure.h"
 #include "server/service/admin/point_erasure.h"
-#include "rag/service/documents/strays.h"
 
 /* Uploads and stored responses may repeat the documents. */
 static enum shoal_err erase_retained(struct call *call, const struct documents_request *request,

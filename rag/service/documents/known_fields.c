@@ -9,13 +9,13 @@
 #include "query/readers.h"
 #include "rag/backlog.h"
 #include "rag/parts.h"
+#include "rag/retrieve/recency.h"
 #include "server/auth/caller.h"
 #include "server/collection/strict_hold.h"
 #include "server/documents/payload.h"
 #include "shard/field/field.h"
 #include "shard/filter/filter_names.h"
 #include "shard/filter/filter_term.h"
-#include "rag/retrieve/recency.h"
 
 #include <stdio.h>
 
@@ -304,5 +304,5 @@ enum shoal_err known_fields_check_recency(struct call *call, const struct passag
     }
     err_clear(&call->why);
     return err_set(&call->why, checked, "recency.field: no document has `%.*s` in its metadata",
-                         (int)recency->field.len, recency->field.data);
+                   (int)recency->field.len, recency->field.data);
 }

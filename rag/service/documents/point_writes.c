@@ -11,11 +11,11 @@
 #include "rag/migrate/stored_point.h"
 #include "rag/payload_index.h"
 #include "rag/service/documents/point_change.h"
+#include "rag/service/documents/point_import.h"
 #include "server/documents/layout.h"
 #include "server/documents/payload.h"
 #include "shard/filter/filter_lookup.h"
 #include "shard/filter/filter_term.h"
-#include "rag/service/documents/point_import.h"
 
 #include <stdlib.h>
 
@@ -418,8 +418,8 @@ static size_t place_of(const struct op *op, const struct point_id *id)
 static enum shoal_err check_changes(const struct point_write *w, const struct query_records *page,
                                     struct point_guards *out)
 {
-    *out = (struct point_guards){ .list = arena_array(w->ctx.arena, page->len,
-                                                      sizeof(*out->list)), .cap = page->len };
+    *out = (struct point_guards){ .list = arena_array(w->ctx.arena, page->len, sizeof(*out->list)),
+                                  .cap = page->len };
     TRY_ALLOC(out->list);
     for (const struct shard_record *r = page->records; r < page->records + page->len; r++) {
         bool is_ours = false;

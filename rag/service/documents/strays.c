@@ -39,8 +39,8 @@ static enum shoal_err delete_page(const struct collection *c, const struct query
         struct shard_guard absent;
         bool is_stray = false;
         TRY(judge(c, r, &absent, &is_stray));
-        if (is_stray && (guards_len == 0 ||
-                         point_id_compare(&guards[guards_len - 2].id, &absent.id) != 0)) {
+        if (is_stray &&
+            (guards_len == 0 || point_id_compare(&guards[guards_len - 2].id, &absent.id) != 0)) {
             TRY(query_fetch(c, ctx, &absent.id, 1, &(struct shard_fetch){ 0 }, &heads, why));
             is_stray = heads.len == 0;
         }
