@@ -240,7 +240,7 @@ def test_an_import_replaces_another_version(server: Shoald, exported: int, store
 
 
 @pytest.mark.parametrize("parts", [1, 3])
-def test_an_import_of_an_open_version_leaves_the_document_closed(server: Shoald, parts: int) -> None:
+def test_an_import_of_an_open_version_opens_no_document(server: Shoald, parts: int) -> None:
     store(server, "d", parts)
     export = sorted(points(server), key=lambda p: p["id"])
     store(server, "d", 2, word="Other")
