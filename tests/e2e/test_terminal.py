@@ -80,7 +80,8 @@ def complete(*words):
 def test_a_shell_is_told_what_can_follow():
     assert {"ingest", "ask", "status", "collection"} <= set(complete(""))
     assert {"list", "pull", "remove", "shrink", "adapt"} <= set(complete("model", ""))
-    assert complete("--json", "documents", "notes", "") == ["show", "set", "delete"]
+    assert complete("--json", "documents", "notes", "") == [
+        "show", "get", "count", "add", "update", "set", "delete"]
     assert complete("ingest", "notes", "") == []  # files
     assert complete("--distance", "") == []
     assert "--shard-key" in complete("--sh")

@@ -594,7 +594,7 @@ static void write_next(struct json_writer *w, const void *page)
 }
 
 static const struct json_type offset_type = {
-    .schema = "{\"anyOf\":[{" JSON_IS("integer") "},{" JSON_IS("string") "}]}", .write = write_next
+    .schema = "{\"type\":[\"integer\",\"string\"]}", .write = write_next
 };
 
 static enum shoal_err take_offset(struct json_reader *r, struct json_value v, void *out)
