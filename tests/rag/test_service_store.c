@@ -139,7 +139,7 @@ static void test_a_folder_is_synchronised_with_the_rights_of_its_caller(void **s
     set_file(f, "oak.txt", "An oak has leaves.\n");
     assert_pass(f, NULL, SHOAL_ENOTFOUND, (struct ingest_sums){ .stored = 0 });
     create_collection(f);
-    assert_pass(f, NULL, SHOAL_OK, (struct ingest_sums){ .stored = 3, .chunks = 3 });
+    assert_pass(f, NULL, SHOAL_OK, (struct ingest_sums){ .stored = 3, .chunks = 3, .added = 3 });
     assert_pass(f, "reader", SHOAL_OK, (struct ingest_sums){ .unchanged = 3 });
 
     set_file(f, "larch.md", "# Larch\n\nIt turns yellow first.\n");
@@ -147,7 +147,8 @@ static void test_a_folder_is_synchronised_with_the_rights_of_its_caller(void **s
     assert_pass(f, "nobody's", SHOAL_ENOKEY, (struct ingest_sums){ .stored = 0 });
     assert_pass(f, "reader", SHOAL_EDENIED, (struct ingest_sums){ .unchanged = 1 });
     assert_pass(f, "full", SHOAL_OK,
-                (struct ingest_sums){ .stored = 1, .chunks = 1, .unchanged = 1, .removed = 1 });
+                (struct ingest_sums){
+                    .stored = 1, .chunks = 1, .unchanged = 1, .removed = 1, .replaced = 1 });
     assert_pass(f, NULL, SHOAL_OK, (struct ingest_sums){ .unchanged = 2 });
     mutex_lock(&f->models->script.mutex);
     const unsigned embedded = f->models->script.embedded;

@@ -593,9 +593,8 @@ static void write_next(struct json_writer *w, const void *page)
                     p->cursor.len > 0 ? (const void *)&p->cursor : &p->next);
 }
 
-static const struct json_type offset_type = {
-    .schema = "{\"type\":[\"integer\",\"string\"]}", .write = write_next
-};
+static const struct json_type offset_type = { .schema = "{\"type\":[\"integer\",\"string\"]}",
+                                              .write = write_next };
 
 static enum shoal_err take_offset(struct json_reader *r, struct json_value v, void *out)
 {
