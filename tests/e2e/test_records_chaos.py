@@ -16,7 +16,7 @@ from collections import Counter, defaultdict
 import pytest
 from provider import Provider
 from shoald import Shoald, rounds, until
-from test_records import KEY, OPERATOR, Records, as_user, paragraphs
+from test_records import KEY, Records, as_user, paragraphs
 
 SEED = int(os.environ["SHOAL_TEST_SEED"])
 NAMES = ("a", "b", "c")
