@@ -99,7 +99,7 @@ enum shoal_err documents_unrestricted(struct documents_writer *w, const struct c
     const struct collection *c = w->collection;
     struct arena *arena = w->batch->ctx->arena;
     *out = collection_is_confined(c) ? w->unrestricted : c;
-    if (*out != NULL) {
+    if (!collection_is_confined(c) || w->unrestricted != NULL) {
         return SHOAL_OK;
     }
     TRY(confine_alike(c, &w->held, why));

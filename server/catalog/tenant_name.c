@@ -73,7 +73,7 @@ static struct tenant_text spell(const struct name_escapes *how, struct slice nam
 /* A name has one spelling, so any other text is nobody's. */
 static struct tenant_text read_spelling(const struct name_escapes *how, struct slice text)
 {
-    struct tenant_text out;
+    struct tenant_text out = { "" };
     size_t len = 0;
     for (size_t i = 0; i < text.len && len < TENANT_NAME_MAX; i++) {
         out.text[len] = text.data[i];
@@ -84,7 +84,6 @@ static struct tenant_text read_spelling(const struct name_escapes *how, struct s
         }
         len++;
     }
-    out.text[len] = '\0';
     if (!slice_is(text, spell(how, slice_from_str(out.text)).text)) {
         out.text[0] = '\0';
     }

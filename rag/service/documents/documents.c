@@ -229,7 +229,8 @@ static enum shoal_err split_update(struct call *call, const struct documents_req
     strict.ctx = &ctx;
     TRY(documents_prepare_delete(r, call->arena, &distinct));
     if (distinct.len < r->len) {
-        return err_refuse(&call->why, "documents: an id is there twice");
+        (void)err_refuse(&call->why, "documents: an id is there twice");
+        return SHOAL_EINVAL;
     }
     for (size_t k = 0; k < 2; k++) {
         halves[k] = (struct update_half){ .request.defers = r->defers };
