@@ -220,7 +220,7 @@ struct update_half {
 };
 
 static enum shoal_err split_update(struct call *call, const struct documents_request *r,
-                                   struct update_half halves[2], bool *has_text)
+                                   struct update_half halves[2])
 {
     struct strict_request strict = call_strict(call);
     struct query_context ctx = call->ctx;
@@ -240,8 +240,9 @@ static enum shoal_err split_update(struct call *call, const struct documents_req
     for (size_t i = 0; i < r->len; i++) {
         struct document_in d = r->list[i];
         TRY(documents_text_continue(strict, &d));
-        has_text[i] = d.text.data != NULL;
-        halves[has_text[i]].list[halves[has_text[i]].request.len++] = d;
+        struct update_half *half = &halves[d.text.data != NULL];
+        d.place = i;
+        half->list[half->request.len++] = d;
     }
     return SHOAL_OK;
 }
@@ -251,8 +252,7 @@ static enum shoal_err update(struct call *call, const void *request, void *reply
     const struct documents_request *r = request;
     struct documents_stored *out = reply;
     struct update_half halves[2];
-    bool has_text[DOCUMENTS_MAX];
-    TRY(split_update(call, r, halves, has_text));
+    TRY(split_update(call, r, halves));
     if (halves[1].request.len > 0) {
         TRY(put(call, &halves[1].request, &halves[1].stored));
     }
@@ -262,10 +262,14 @@ static enum shoal_err update(struct call *call, const void *request, void *reply
     }
     *out = halves[1].stored;
     TRY_ALLOC(out->list = arena_array(call->arena, r->len, sizeof(*out->list)));
-    for (out->len = 0; out->len < r->len; out->len++) {
-        const struct document_in *d = &r->list[out->len];
+    out->len = r->len;
+    for (const struct update_half *half = halves; half < halves + 2; half++) {
+        for (size_t i = 0; i < half->stored.len; i++) {
+            out->list[half->list[i].place] = half->stored.list[i];
+        }
+    }
+    for (const struct document_in *d = r->list; d < r->list + r->len; d++) {
         const struct documents_request one = { .list = d, .len = 1, .readers = d->readers };
-        out->list[out->len] = *halves[has_text[out->len]].stored.list++;
         TRY(d->readers.len > 0 ? source_marks_hide(call, &one) : SHOAL_OK);
     }
     return SHOAL_OK;
