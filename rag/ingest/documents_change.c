@@ -32,7 +32,6 @@ struct change_group {
     size_t first, len; /* in the request */
     struct document_outcome *outcomes;
     bool is_done[GROUP_MAX];
-    bool is_scattered[GROUP_MAX];
     uint64_t tried[GROUP_MAX]; /* the version that an op was to give; 0: none */
 };
 
@@ -193,7 +192,7 @@ static enum shoal_err select_points(struct documents_writer *w, const struct cha
 }
 
 static enum shoal_err write_plans(struct documents_writer *w, const struct change_plan *plans,
-                                  size_t len, bool heads_differ, struct errbuf *why)
+                                  size_t len, struct errbuf *why)
 {
     struct op op = { .kind = OP_SET_PAYLOAD, .payloads = &plans->for_all };
     struct shard_guard guards[GROUP_MAX];
@@ -208,7 +207,7 @@ static enum shoal_err write_plans(struct documents_writer *w, const struct chang
     }
     json_end_object(&json);
     TRY(patches.failed);
-    op.patches = heads_differ ? buf_slice(&patches) : op.patches;
+    op.patches = w->is_upgraded ? buf_slice(&patches) : op.patches;
     TRY(select_points(w, plans, len, &op.filter, why));
     return documents_write(w, (struct guarded_op){ op, guards, len, true }, NULL, why);
 }
@@ -223,28 +222,6 @@ static size_t count_alike(const struct change_plan *plans, size_t len)
         bytes += plans[alike++].for_head.len;
     }
     return alike;
-}
-
-/* While a cluster is upgraded, the parts of a large document lie in any shard. They follow their
- * head, also one that an earlier request has changed before it failed. */
-static enum shoal_err change_scattered_parts(struct documents_writer *w, void *id,
-                                             struct errbuf *why)
-{
-    struct documents_head head;
-    struct slice patch;
-    TRY(documents_read_heads(w, id, 1, &head, why));
-    TRY(JSON_BUILD_IN(&w->scratch, &patch, KV_RAW("metadata", or_null(head.metadata.all)),
-                      KV_RAW(DOCUMENT_GIVEN_FIELDS, or_null(head.metadata.given_fields)),
-                      KV_RAW(READERS_MEMBER, or_null(head.readers)),
-                      KV_IF(head.source.len > 0, KV(PAYLOAD_SOURCE, head.source))));
-    for (uint32_t number = 1; head.revisions_len == 0 && number < head.parts; number++) {
-        struct documents_head part;
-        TRY(documents_head_fetch_part(w->collection, &w->ctx, &head, number, &part, why));
-        const struct change_plan plan = { head.document, &part, .for_all = patch,
-                                          .for_head = patch };
-        TRY(part.is_there ? write_plans(w, &plan, 1, false, why) : SHOAL_OK);
-    }
-    return SHOAL_OK;
 }
 
 /* --- requests --------------------------------------------------------------------------------- */
@@ -293,7 +270,6 @@ static enum shoal_err change_group(struct documents_writer *w, void *arg, struct
             outcome->change = DOCUMENT_REPLACED;
             continue;
         }
-        group->is_scattered[i] = heads[i].parts > 1 && heads[i].revisions_len == 0;
         plans[len] = (struct change_plan){
             ids[i], &heads[i], outcome, .is_alone = list[i].has_if_version || heads[i].parts > 1
         };
@@ -308,7 +284,7 @@ static enum shoal_err change_group(struct documents_writer *w, void *arg, struct
             p->outcome->change = DOCUMENT_REPLACED;
             p->outcome->version = group->tried[p->head - heads] = p->version;
         }
-        TRY(write_plans(w, plans + at, alike, w->is_upgraded, why));
+        TRY(write_plans(w, plans + at, alike, why));
         for (const struct change_plan *p = plans + at; p < plans + at + alike; p++) {
             group->is_done[p->head - heads] = true;
         }
@@ -353,11 +329,6 @@ enum shoal_err documents_change(struct gateway *g, struct strict_request r,
             .outcomes = out->list + first,
         };
         TRY(documents_retry(&w, change_group, &group, r.why));
-        for (size_t i = 0; i < group.len; i++) {
-            if (group.is_scattered[i] && group.outcomes[i].version > 0) {
-                TRY(documents_retry(&w, change_scattered_parts, &group.outcomes[i].id, r.why));
-            }
-        }
         first += group.len;
     }
     return SHOAL_OK;
