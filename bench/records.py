@@ -7,8 +7,9 @@
 text: at first, when none has changed, and after 30 edits and 30 deletions. If LanceDB is installed,
 its merge_insert does the same, without any index.
 
-`search` measures the server's CPU time for a tenant's hybrid search among its memories. It uses
-only HTTP, so `--bin` may name the programs of another release.
+`search` measures the server's CPU time for a tenant's hybrid search among its memories, with a
+tenant index and without the reranker. It uses only HTTP, so `--bin` may name the programs of
+another release.
 """
 
 import argparse
@@ -150,6 +151,9 @@ def measure_search(programs: Path, tenants: int, memories: int) -> None:
     path = "/v1/collections/memories"
     with serve(programs, "--api-key", KEY) as server:
         send(server, KEY, "PUT", path, {})
+        schema = {"type": "keyword", "is_tenant": True}
+        index = {"field_name": "tenant", "field_schema": schema}
+        send(server, KEY, "PUT", "/collections/memories/index?wait=true", index)
         keys = [f"shoal_for:tenant=user{i}:{KEY}" for i in range(tenants)]
         for key in keys:
             own = [{"id": f"m{i}", "text": sentence(12)} for i in range(memories // tenants)]
@@ -160,7 +164,8 @@ def measure_search(programs: Path, tenants: int, memories: int) -> None:
         for _ in range(1 + ROUNDS):  # The first round warms the caches.
             begin_s = server.cpu_s()
             for key in DRAW.choices(keys, k=SEARCHES):
-                found = send(server, key, "POST", f"{path}/search", {"text": sentence(4)})
+                query = {"text": sentence(4), "rerank": False}
+                found = send(server, key, "POST", f"{path}/search", query)
                 assert found["passages"]
             times_ms.append((server.cpu_s() - begin_s) * 1000 / SEARCHES)
     del times_ms[0]
