@@ -1,5 +1,6 @@
 /* The operations on documents. Their requests and replies are the structs of
- * rag/ingest/documents.h, whose JSON is described in documents_json.c.
+ * rag/ingest/documents.h, whose JSON is described in documents_json.c and
+ * documents_replies.c.
  *
  * Threads: all of this is constant. */
 #ifndef SHOAL_RAG_SERVICE_DOCUMENTS_DOCUMENTS_H
@@ -30,5 +31,7 @@ extern const struct json_type documents_stored_type, document_outcome_type,
 extern const struct json_type documents_deleted_type, documents_changed_type,
     documents_counted_type; /* a uint64_t */
 extern const struct json_type documents_page_type, document_view_type;
+/* Requests have these too: a struct slice with a JSON object, and the offset of a page. */
+extern const struct json_type documents_object_type, documents_offset_type;
 
 #endif

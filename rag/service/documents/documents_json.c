@@ -1,6 +1,5 @@
-/* The JSON of the operations on documents. */
+/* The JSON of the requests of the operations on documents. */
 #include "base/base64.h"
-#include "base/err_json.h"
 #include "base/scope.h"
 #include "extract/extract.h"
 #include "query/readers.h"
@@ -18,24 +17,6 @@
 
 /* With the metadata and the ids of the chunks, an original fits into one payload. */
 #define ORIGINAL_MAX (6u << 20)
-
-/* These are struct slices that hold JSON text. */
-#define KEPT_TYPE(kind) REPLY_RAW("{" JSON_IS(kind) "}")
-static const struct json_type kept_text = { KEPT_TYPE("string") };
-static const struct json_type kept_number = { KEPT_TYPE("integer") };
-static const struct json_type kept_flag = { KEPT_TYPE("boolean") };
-static const struct json_type kept_object = { KEPT_TYPE("object") };
-static const struct json_type kept_file = {
-    /* clang-format off */
-    REPLY_RAW("{" JSON_IS("object") ",\"properties\":{"
-              JSON_PROPERTY("size", JSON_IS("integer"), "In bytes.") ","
-              JSON_PROPERTY("type", JSON_IS("string"), "Its media type.") "}}"),
-    /* clang-format on */
-    .description = "The original file, if it is kept.",
-};
-static const struct json_type kept_objects = {
-    REPLY_RAW("{\"type\":\"array\",\"items\":{\"type\":\"object\"}}"),
-};
 
 /* --- one document of a request ---------------------------------------------------------------- */
 
@@ -242,7 +223,8 @@ static const struct json_key document_keys[] = {
       .description = "The file's address, up to 16,384 bytes. Citations show it." },
     { JSON_FIELD("data", struct document_in, data), .take = take_data,
       .description = "The bytes of a file in base64, instead of `text`." },
-    { JSON_FIELD_AS("metadata", struct document_in, metadata, kept_object), .take = take_metadata,
+    { JSON_FIELD_AS("metadata", struct document_in, metadata, documents_object_type),
+      .take = take_metadata,
       .description =
           "Up to 1 MiB, stored with each chunk. Filters find it as `metadata.NAME`. "
           "Without it, a text with `reader` or `line` keeps the fields that were given before." },
@@ -258,7 +240,8 @@ static const struct json_key document_keys[] = {
     { JSON_FIELD_OPT("moved_from", struct document_in, moved_from),
       .description = "The id of a document whose readers and given metadata it gets, if that is "
                      "stored. The document itself stays." },
-    { JSON_FIELD_AS("original", struct document_in, original, kept_object), .take = take_original,
+    { JSON_FIELD_AS("original", struct document_in, original, documents_object_type),
+      .take = take_original,
       .description =
           "An object of up to 6 MiB that is only stored. Lists give its member `text` as the "
           "document's. A document in parts has none." },
@@ -368,7 +351,8 @@ static const struct json_key change_keys[] = {
       .description =
           "The new title. It is embedded with each passage, so a file's needs a `text`." },
     { JSON_FIELD_OPT("source", struct document_in, source), .description = "The new address." },
-    { JSON_FIELD_AS("metadata", struct document_in, metadata, kept_object), .take = take_metadata,
+    { JSON_FIELD_AS("metadata", struct document_in, metadata, documents_object_type),
+      .take = take_metadata,
       .description = "The fields to set. `null` removes one, and the others stay." },
     { READERS_OF(struct document_in), .description = READERS_ARE },
     { IF_VERSION, .description = "It is changed only if it has this version. " IF_VERSION_ELSE },
@@ -566,7 +550,7 @@ const struct json_type documents_readers_type = { JSON_OBJECT_TYPE(struct docume
 
 static const struct json_key metadata_keys[] = {
     { DOCUMENTS_OF(json_slice_type), .description = "The ids of up to 1,000 documents." },
-    { JSON_FIELD_AS("metadata", struct documents_request, metadata, kept_object),
+    { JSON_FIELD_AS("metadata", struct documents_request, metadata, documents_object_type),
       .take = take_metadata, .required = true,
       .description =
           "The fields to set. `null` takes a field back; the file's own value returns." },
@@ -585,16 +569,6 @@ const struct json_type documents_metadata_type = {
     JSON_OBJECT_TYPE(struct documents_request, metadata_keys), .manner = JSON_OF_SETTINGS,
     .take = take_metadata_change
 };
-
-static void write_next(struct json_writer *w, const void *page)
-{
-    const struct documents_page *p = page;
-    json_type_write(w, p->cursor.len > 0 ? &json_slice_type : &request_id_type,
-                    p->cursor.len > 0 ? (const void *)&p->cursor : &p->next);
-}
-
-static const struct json_type offset_type = { .schema = "{\"type\":[\"integer\",\"string\"]}",
-                                              .write = write_next };
 
 static enum shoal_err take_offset(struct json_reader *r, struct json_value v, void *out)
 {
@@ -628,7 +602,7 @@ static enum shoal_err take_query_ids(struct json_reader *r, struct json_value v,
 static const struct json_key query_keys[] = {
     { JSON_FIELD_OPT("limit", struct documents_query, limit), .min = 1, .max = DOCUMENTS_MAX,
       .description = "The page size; 100 by default." },
-    { JSON_BY("offset", take_offset), .type = &offset_type,
+    { JSON_BY("offset", take_offset), .type = &documents_offset_type,
       .description = "The `next_offset` of the previous page." },
     { REQUEST_FILTER("filter", struct documents_query, filter),
       .description = "Only the documents whose first chunk matches." },
@@ -672,184 +646,3 @@ static const struct json_key show_keys[] = {
     { REQUEST_SHARD_KEY },
 };
 const struct json_type show_request_type = { JSON_OBJECT_TYPE(struct show_request, show_keys) };
-
-/* --- replies ---------------------------------------------------------------------------------- */
-
-static bool is_stored(const void *outcome)
-{
-    return ((const struct document_outcome *)outcome)->error == NULL;
-}
-
-static const struct json_type change_type = { JSON_WORD_TYPE(
-    JSON_NAMES("added", "replaced", "unchanged", "staged")) };
-
-static const struct json_key outcome_keys[] = {
-    { JSON_FIELD("id", struct document_outcome, id), .if_empty = JSON_LEFT_OUT,
-      .description = "The document's id." },
-    { JSON_FIELD_AS("status", struct document_outcome, change, change_type),
-      .if_empty = JSON_LEFT_OUT, .is_there = is_stored,
-      .description = "What became of it. A part before the last is `staged`." },
-    { JSON_FIELD("version", struct document_outcome, version), .if_empty = JSON_LEFT_OUT,
-      .description = "Its version now. Each change gives it a higher one." },
-    { JSON_FIELD("chunks", struct document_outcome, chunks), .if_empty = JSON_LEFT_OUT,
-      .is_there = is_stored, .description = "How many chunks it has, if it was stored." },
-    { JSON_FIELD("truncated", struct document_outcome, truncated), .if_empty = JSON_LEFT_OUT,
-      .description = "How many of them were too long to be embedded whole." },
-    { JSON_FIELD("rows_not_embedded", struct document_outcome, tail_rows),
-      .if_empty = JSON_LEFT_OUT,
-      .description = "How many late rows of large tables were embedded only by their column names "
-                     "and their cells of prose. Keywords and SQL find them." },
-    { JSON_FIELD_AS("warnings", struct document_outcome, warnings, reply_texts_type),
-      .if_empty = JSON_LEFT_OUT, .description = "The parts of the file that could not be read." },
-    { JSON_FIELD_AS("file", struct document_outcome, file, kept_file), .if_empty = JSON_LEFT_OUT },
-    { JSON_FIELD("error", struct document_outcome, error), .if_empty = JSON_LEFT_OUT,
-      .description = "Why it was skipped." },
-    { JSON_FIELD("code", struct document_outcome, code), .if_empty = JSON_LEFT_OUT,
-      .description = "The code of that error." },
-    { JSON_FIELD_AS("cause", struct document_outcome, cause, err_cause_type),
-      .if_empty = JSON_LEFT_OUT, .description = "Its cause, where programs may act on it." },
-};
-const struct json_type document_outcome_type = {
-    .name = "DocumentOutcome", JSON_OBJECT_TYPE(struct document_outcome, outcome_keys)
-};
-
-static const struct json_key stored_keys[] = {
-    { JSON_FIELD_LIST("documents", struct documents_stored, list, len, document_outcome_type),
-      .description = "The outcome for each document, in the order of the request." },
-    { JSON_FIELD("chunks", struct documents_stored, chunks),
-      .description = "The sum of their chunks." },
-    { JSON_FIELD("tokens", struct documents_stored, tokens),
-      .description = "How many tokens were embedded." },
-    { JSON_FIELD("pending", struct documents_stored, pending), .if_empty = JSON_LEFT_OUT,
-      .description = "How many chunks were left without a vector, with `defer`." },
-};
-const struct json_type documents_stored_type = { JSON_OBJECT_TYPE(struct documents_stored,
-                                                                  stored_keys) };
-
-static const struct json_key unchanged_keys[] = {
-    { JSON_FIELD_LIST("unchanged", struct document_ids, list, len, json_slice_type),
-      .description = "The ids of those that are stored with the given hash." },
-};
-const struct json_type documents_unchanged_type = { JSON_OBJECT_TYPE(struct document_ids,
-                                                                     unchanged_keys) };
-
-static const struct json_key deleted_keys[] = {
-    { JSON_FIELD_BY("deleted", json_u64_type),
-      .description = "How many of the documents existed." }
-};
-const struct json_type documents_deleted_type = { JSON_OBJECT_TYPE(uint64_t, deleted_keys) };
-
-static const struct json_key changed_keys[] = {
-    { JSON_FIELD_BY("changed", json_u64_type),
-      .description = "How many of the documents exist." }
-};
-const struct json_type documents_changed_type = { JSON_OBJECT_TYPE(uint64_t, changed_keys) };
-
-static const struct json_key counted_keys[] = { { JSON_FIELD_BY("count", json_u64_type),
-                                                  .description = "How many documents match." } };
-const struct json_type documents_counted_type = { JSON_OBJECT_TYPE(uint64_t, counted_keys) };
-
-static void write_moment(struct json_writer *w, const void *us)
-{
-    documents_put_time(w, NULL, (uint64_t) * (const int64_t *)us);
-}
-
-static const struct json_type moment_type = {
-    .size = sizeof(int64_t),
-    .schema = "{" JSON_IS("string") ",\"format\":\"date-time\"}",
-    .write = write_moment,
-};
-
-static bool has_text(const void *info)
-{
-    return ((const struct document_info *)info)->text.data != NULL;
-}
-
-#define KEPT(s, member, of) JSON_FIELD_AS(#member, s, member, of), .if_empty = JSON_LEFT_OUT
-
-static const struct json_key info_keys[] = {
-    { JSON_FIELD("id", struct document_info, id), .description = "The document's id." },
-    { KEPT(struct document_info, tenant, kept_text),
-      .description = "The tenant that has stored it, if the caller sees all points." },
-    { KEPT(struct document_info, title, kept_text), .description = "Its title." },
-    { JSON_FIELD_OPT("text", struct document_info, text), .is_there = has_text,
-      .description = "With `with_text`: the text that was stored, or the plain text of a file." },
-    { JSON_FIELD("version", struct document_info, version),
-      .description = "Each change gives it a higher one." },
-    { JSON_FIELD_AS("created", struct document_info, created_us, moment_type),
-      .if_empty = JSON_LEFT_OUT, .description = "When it was first stored." },
-    { JSON_FIELD_AS("updated", struct document_info, updated_us, moment_type),
-      .if_empty = JSON_LEFT_OUT, .description = "When anything of it was last changed." },
-    { JSON_FIELD_AS("expires_at", struct document_info, expires_at, json_time_type),
-      .if_empty = JSON_LEFT_OUT, .description = "When it vanishes." },
-    { KEPT(struct document_info, set, kept_text), .description = "The set that it belongs to." },
-    { KEPT(struct document_info, pages, kept_number),
-      .description = "The number of the file's pages." },
-    { KEPT(struct document_info, size, kept_number), .description = "The file's size in bytes." },
-    { KEPT(struct document_info, stored, kept_text),
-      .description = "When it was stored completely." },
-    { KEPT(struct document_info, hash, kept_text), .description = "The hash of its content." },
-    { KEPT(struct document_info, source, kept_text), .description = "The file's address." },
-    { KEPT(struct document_info, metadata, kept_object),
-      .description = "The object that was given." },
-    { KEPT(struct document_info, readers, reply_texts_type),
-      .description = "Its readers. The field is omitted if everybody may read it." },
-    { KEPT(struct document_info, chunks, kept_number), .description = "The number of its chunks." },
-    { KEPT(struct document_info, reader, kept_text), .description = "How the file was read." },
-    { KEPT(struct document_info, warnings, reply_texts_type),
-      .description = "The parts of the file that could not be read." },
-    { KEPT(struct document_info, file, kept_file) },
-    { JSON_FIELD("chunking_changed", struct document_info, has_other_chunking),
-      .if_empty = JSON_LEFT_OUT,
-      .description = "`true` if it was cut with another `chunk_words` than the collection has." },
-    { JSON_FIELD("whole", struct document_info, is_whole),
-      .description = "Whether all its parts have arrived." },
-    { KEPT(struct document_info, original, kept_object),
-      .description = "The object that was given. Lists omit it." },
-};
-static const struct json_type info_type = { .name = "DocumentInfo",
-                                            JSON_OBJECT_TYPE(struct document_info, info_keys) };
-
-static bool has_next(const void *page)
-{
-    return ((const struct documents_page *)page)->has_next;
-}
-
-static const struct json_key page_keys[] = {
-    { JSON_FIELD_LIST("documents", struct documents_page, list, len, info_type),
-      .description = "The documents of this page." },
-    { JSON_FIELD_BY("next_offset", offset_type), .if_empty = JSON_AS_NULL, .is_there = has_next,
-      .description = "The `offset` of the next page; null after the last." },
-};
-const struct json_type documents_page_type = { .name = "DocumentPage",
-                                               JSON_OBJECT_TYPE(struct documents_page, page_keys) };
-
-static const struct json_key chunk_keys[] = {
-    { KEPT(struct document_chunk, chunk, kept_number),
-      .description = "Its number in the document, from 0." },
-    { KEPT(struct document_chunk, section, kept_text), .description = "The headings above it." },
-    { KEPT(struct document_chunk, text, kept_text), .description = "Its text." },
-    { KEPT(struct document_chunk, page, kept_number),
-      .description = "The page on which it begins, from 1." },
-    { KEPT(struct document_chunk, line, kept_number),
-      .description = "The line on which it begins, from 1." },
-    { KEPT(struct document_chunk, boxes, kept_objects),
-      .description = "The bounding boxes on its pages." },
-    { KEPT(struct document_chunk, ocr, kept_flag), .description = "Whether it was read by OCR." },
-    { KEPT(struct document_chunk, begin, kept_number),
-      .description = "The byte at which it begins in the document's plain text." },
-    { KEPT(struct document_chunk, end, kept_number), .description = "The byte after its end." },
-};
-static const struct json_type chunk_type = { JSON_OBJECT_TYPE(struct document_chunk, chunk_keys) };
-
-static const struct json_key view_keys[] = {
-    { JSON_FIELD_POINTER(NULL, struct document_view, info, info_type), .if_empty = JSON_LEFT_OUT },
-    { JSON_FIELD_LIST("passages", struct document_view, chunks, chunks_len, chunk_type),
-      .description = "The chunks of this part, in their order." },
-    { JSON_FIELD("passages_left", struct document_view, chunks_left), .if_empty = JSON_LEFT_OUT,
-      .description = "How many more passages of this part follow." },
-    { JSON_FIELD("next_offset", struct document_view, next_part), .if_empty = JSON_AS_NULL,
-      .description = "The `offset` of the next part; null after the last." },
-};
-const struct json_type document_view_type = { .name = "Document",
-                                              JSON_OBJECT_TYPE(struct document_view, view_keys) };
