@@ -1,5 +1,7 @@
 #include "base/resolver.h"
 
+#include "base/wait.h"
+
 #include <errno.h>
 #include <netinet/in.h>
 #include <poll.h>
@@ -58,7 +60,7 @@ struct race {
 /* Returns the socket that has connected, or r->len. A failure ends the wait, and sets errno. */
 static size_t await_winner(struct race *r, int timeout_ms)
 {
-    const int ready = poll(r->sockets, r->len, timeout_ms);
+    const int ready = wait_poll(r->sockets, r->len, timeout_ms);
     for (size_t i = 0; ready > 0 && i < r->len; i++) {
         if (r->sockets[i].revents == POLLOUT) {
             return i;

@@ -36,11 +36,19 @@ enum shoal_err turnstile_enter(uint64_t key, unsigned max, const char *name,
                                const struct clock *clock, uint64_t deadline_ns,
                                struct turnstile **out, struct errbuf *why)
 {
-    struct turnstile_waiter w = { .is_inside = false };
+    uint64_t flow = 0;
     *out = NULL;
-    if (!pool_wait_flow(&w.turn.flow)) {
-        return SHOAL_OK;
-    }
+    return pool_wait_flow(&flow)
+               ? turnstile_enter_for(flow, key, max, name, clock, deadline_ns, out, why)
+               : SHOAL_OK;
+}
+
+enum shoal_err turnstile_enter_for(uint64_t flow, uint64_t key, unsigned max, const char *name,
+                                   const struct clock *clock, uint64_t deadline_ns,
+                                   struct turnstile **out, struct errbuf *why)
+{
+    struct turnstile_waiter w = { .turn.flow = flow };
+    *out = NULL;
     SCOPED_LOCK(&mutex);
     struct turnstile **at = find(key);
     struct turnstile *t = *at = *at != NULL ? *at : mem_calloc(1, sizeof(*t));

@@ -22,6 +22,11 @@ struct turnstile;
 SHOAL_MUST_CHECK enum shoal_err turnstile_enter(uint64_t key, unsigned max, const char *name,
                                                 const struct clock *clock, uint64_t deadline_ns,
                                                 struct turnstile **out, struct errbuf *why);
+/* As turnstile_enter, but counts any thread, as one of this flow. */
+SHOAL_MUST_CHECK enum shoal_err turnstile_enter_for(uint64_t flow, uint64_t key, unsigned max,
+                                                    const char *name, const struct clock *clock,
+                                                    uint64_t deadline_ns, struct turnstile **out,
+                                                    struct errbuf *why);
 void turnstile_leave(struct turnstile *t); /* NULL is fine */
 SCOPE_POINTER(struct turnstile, turnstile_leave);
 

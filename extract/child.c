@@ -4,6 +4,7 @@
 #include "base/log.h"
 #include "base/old_glibc.h"
 #include "base/sibling.h"
+#include "base/wait.h"
 #include "extract/extract.h"
 
 #include <assert.h>
@@ -135,8 +136,7 @@ int child__end(const struct extract_child *child)
     /* If the host program has reaped the child, its id may belong to another process by now. */
     if (waitpid(child->pid, &status, WNOHANG) == 0) {
         (void)kill(child->pid, SIGKILL);
-        while (waitpid(child->pid, &status, 0) < 0 && errno == EINTR) {
-        }
+        (void)wait_child(child->pid, &status);
     }
     close(child->pipe);
     return status;

@@ -5,6 +5,7 @@
 #include "base/buf.h"
 #include "base/disk.h"
 #include "base/scan.h"
+#include "base/wait.h"
 #include "extract/child.h"
 #include "extract/pipe.h"
 #include "extract/reader.h"
@@ -13,7 +14,6 @@
 #include <assert.h>
 #include <errno.h>
 #include <inttypes.h>
-#include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/mman.h>
@@ -130,7 +130,7 @@ static bool await_message(const struct extraction *e, const struct extract_child
 {
     struct pollfd wanted = { .fd = child->pipe, .events = POLLIN };
     while (!e->source->is_canceled(e->arg)) {
-        if (poll(&wanted, 1, 100) != 0 || clock_mono_ns(e->clock) >= e->deadline_ns) {
+        if (wait_poll(&wanted, 1, 100) != 0 || clock_mono_ns(e->clock) >= e->deadline_ns) {
             return true;
         }
     }

@@ -1,12 +1,12 @@
 #include "extract/pipe.h"
 
 #include "base/disk.h"
+#include "base/wait.h"
 #include "text/document.h"
 
 #include <assert.h>
 #include <errno.h>
 #include <limits.h>
-#include <poll.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -55,7 +55,7 @@ static enum shoal_err wait_for(int fd, short event, const struct clock *clock, u
         }
         uint64_t left_ms = (deadline_ns - now_ns) / 1000000u + 1;
         struct pollfd wanted = { .fd = fd, .events = event };
-        int n = poll(&wanted, 1, left_ms < INT_MAX ? (int)left_ms : INT_MAX);
+        int n = wait_poll(&wanted, 1, left_ms < INT_MAX ? (int)left_ms : INT_MAX);
         if (n > 0) {
             return SHOAL_OK;
         }

@@ -51,6 +51,13 @@ MEMORY = ("malloc", "calloc", "realloc", "reallocarray", "free", "strdup", "strn
 MEMORY_HOMES = {Path("base/mem.c")}
 # Waiting for time to pass is no synchronisation; base/ wraps the clock.
 SLEEPS = ("sleep", "usleep", "nanosleep", "clock_nanosleep")
+# A request that blocks in one of these keeps its slot, and a few such requests stop all others.
+WAITS = ("poll", "ppoll", "select", "pselect", "epoll_wait", "wait", "waitpid", "waitid", "wait4")
+NEVER_BLOCKS = re.compile(r"\bWNOHANG\b|^poll\([^;]*?, \w+, 0\)")
+# Beside the wrapper: other programs, and threads that serve no request.
+WAIT_HOMES = ("base/wait.c", "client/cli/", "extract/main_extract.c", "server/process/",
+              "server/front/http/http_accept.c", "server/front/http/http_linger.c", "sync/watch.c",
+              "wire/tcp_port.c")
 
 MACHINE_PATH = re.compile(r"(?<![\w.$}])/(?:work|root|home/\w+|Users/\w+)/")
 REGISTRY = re.compile(
@@ -70,6 +77,7 @@ def call_pattern(names) -> re.Pattern:
 BANNED_CALL = call_pattern(BANNED)
 MEMORY_CALL = call_pattern(MEMORY)
 SLEEP_CALL = call_pattern(SLEEPS)
+WAIT_CALL = call_pattern(WAITS)
 
 
 def called(match: re.Match) -> str:
@@ -87,6 +95,11 @@ def check_calls(path: Path, code: list[str], lines: list[str]) -> list[tuple[int
         if in_room and path not in MEMORY_HOMES and path.suffix in (".c", ".h"):
             for match in MEMORY_CALL.finditer(line):
                 found.append((number, f"{called(match)}() outside base/mem.c: use base/mem.h"))
+        if in_room and not str(path).startswith(WAIT_HOMES):
+            for match in WAIT_CALL.finditer(line):
+                if not NEVER_BLOCKS.search(line[match.start():]):
+                    found.append((number, f"{called(match)}() keeps a request's slot: use "
+                                  "base/wait.h, behind a guard of server/service/dependency.h"))
         if tree.room_of(path) != "base":
             for match in SLEEP_CALL.finditer(line):
                 found.append((number, f"{called(match)}() waits for time, not for an event: "

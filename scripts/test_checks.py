@@ -26,6 +26,7 @@ CLEAN = {
     "base/err.h": "int err_set(int code);\nint err__pack(int code);\n",
     "base/err.c": '#include "base/err.h"\n\nint err_set(int code)\n{\n    return code;\n}\n',
     "base/mem.c": "#include <stdlib.h>\n\nvoid mem_free(void *p)\n{\n    free(p);\n}\n",
+    "extract/child.c": "void f(void)\n{\n    poll(&fd, 1, 0);\n    waitpid(pid, &s, WNOHANG);\n}\n",
     "index/flat.c": '#include "base/err.h"\n#include <faiss/c_api/Index_c.h>\n',
     "query/plan/plan.h": "struct plan;\n",
     "shard/shard.h": "struct shard;\n",
@@ -60,6 +61,8 @@ CASES = [
     (STYLE, "base/err.c", "int f(char *a)\n{\n    return atoi(a);\n}\n", "base/err.c:3: atoi()"),
     (STYLE, "index/flat.c", "void f(void)\n{\n    free(0);\n}\n", "outside base/mem.c"),
     (STYLE, "tests/base/test_err.c", "int f(void)\n{\n    usleep(5);\n}\n", "waits for time"),
+    *((STYLE, "rag/ingest/run.c", f"void f(void)\n{{\n    {call};\n}}\n", "keeps a request's slot")
+      for call in ("poll(&fd, 1, 20)", "(void)waitpid(pid, NULL, 0)", "poll(fds, len, -1)")),
     *((STYLE, "base/err.c", f"int f(void)\n{{\n    TRY(g());\n    {older}\n}}\n",
        "base/err.c:4: two error idioms")
       for older in ("rc = rc == SHOAL_OK ? h() : rc;", "if (rc == SHOAL_OK) { rc = h(); }",

@@ -14,8 +14,6 @@
  * which checks that once more and notes the place in the request's trail. */
 #include "base/hash.h"
 #include "base/log.h"
-#include "base/pool_wait.h"
-#include "base/turnstile.h"
 #include "models/providers/provider_models.h"
 #include "models/routing/alias_plan.h"
 #include "models/routing/model_bill.h"
@@ -23,7 +21,7 @@
 #include "models/routing/model_router_private.h"
 #include "models/routing/model_router_registry.h"
 #include "query/query.h"
-#include "server/directory/problems.h"
+#include "server/service/dependency.h"
 #include "server/service/model_trail.h"
 #include "wire/handshake.h"
 
@@ -90,8 +88,8 @@ static uint64_t circuit_of(const struct model_router *router, const struct serve
 }
 
 static void note_outcome(const struct model_router *router, const struct model_call *call,
-                         const struct model_route *route, enum shoal_err rc,
-                         const struct errbuf *why)
+                         const struct model_route *route, const struct dependency_guard *guard,
+                         enum shoal_err rc, const struct errbuf *why)
 {
     struct circuit_outcome outcome = { .begun_ns = route->meter.begun_ns,
                                        .ended_ns = clock_mono_ns(router->clock) };
@@ -105,18 +103,13 @@ static void note_outcome(const struct model_router *router, const struct model_c
     /* A refusal of the request shows a working model too. A lookup has not asked the model. */
     const bool works = !is_silent && !call->is_lookup &&
                        (rc == SHOAL_OK || rc == SHOAL_EINVAL || rc == SHOAL_ETOOBIG);
-    if (route->provider != NULL && router->directory != NULL) {
-        char subject[MODEL_NAME_MAX + PROVIDER_NAME_MAX + 2];
-        (void)snprintf(subject, sizeof(subject), "%s@%s", route->model.name, route->worker);
-        if (works) {
-            problem_clear(router->directory, PROBLEM_PROVIDER_CALL, "", subject);
-        } else if (outcome.has_failed && rc != SHOAL_ELIMITED && !call->is_reported &&
-                   !call->is_lookup) {
-            /* A provider's message may quote the text, which must stay in its zones. */
-            problem_report(router->directory, PROBLEM_PROVIDER_CALL, "", subject, "%s",
-                           is_silent ? "it is silent"
-                                     : err_why(router->zones.is_limited ? NULL : why, rc));
-        }
+    if (outcome.has_failed && rc != SHOAL_ELIMITED && !call->is_lookup) {
+        /* A provider's message may quote the text, which must stay in its zones. */
+        const char *cause = is_silent ? "it is silent"
+                                      : err_why(router->zones.is_limited ? NULL : why, rc);
+        dependency_report(guard, DEPENDENCY_FAILED, call->is_reported ? NULL : cause);
+    } else if (!call->is_lookup) {
+        dependency_report(guard, works ? DEPENDENCY_WORKED : DEPENDENCY_INCONCLUSIVE, NULL);
     }
     if ((outcome.has_failed || works) &&
         circuit_breaker_note(&router->registry->breaker,
@@ -170,15 +163,21 @@ static void pin(struct served_model *model)
     (void)slice_put(model->name, sizeof(model->name), len, slice_from_str(model->provider));
 }
 
-static enum shoal_err await_turn(const struct model_route *route, struct turnstile **out,
-                                 struct errbuf *why)
+/* A provider of another gateway is called as a worker is, and that gateway reports on it. */
+static struct dependency dependency_of(const struct model_router *router,
+                                       const struct model_call *call,
+                                       const struct model_route *route)
 {
     const struct served_model *m = &route->model;
     const unsigned others = m->provider[0] != '\0' ? PROVIDER_CALLS_MAX : WORKER_CALLS_MAX;
     const unsigned max = m->kind == MODEL_GENERATOR ? GENERATIONS_MAX : others;
-    const uint64_t place = hash64_seeded(route->worker, strlen(route->worker), max);
-    return turnstile_enter(hash64_seeded(m->name, strlen(m->name), place), max, m->name,
-                           route->clock, route->deadline_ns, out, why);
+    return (struct dependency){ .kind = route->provider != NULL ? DEPENDENCY_PROVIDER
+                                                                : DEPENDENCY_WORKER,
+                                .name = m->name,
+                                .place = route->worker,
+                                .calls_max = call->is_query ? 0 : max,
+                                .directory = router->directory,
+                                .metrics = router->metrics };
 }
 
 void model_router__attempt(const struct model_router *router, const struct model_call *call,
@@ -191,9 +190,9 @@ void model_router__attempt(const struct model_router *router, const struct model
         run->was_tried = run->is_over = route->is_last = true;
         return;
     }
-    POOL_IDLING(); /* The turnstile bounds these calls, so they take no places of peers. */
-    SCOPED(turnstile_leave) struct turnstile *place = NULL;
-    run->rc = call->is_query ? SHOAL_OK : await_turn(route, &place, why);
+    const struct dependency model = dependency_of(router, call, route);
+    SCOPED(dependency_leave) struct dependency_guard guard = { .dependency = &model };
+    run->rc = dependency_enter(&guard, 0, route->clock, route->deadline_ns, why);
     if (run->rc != SHOAL_OK) {
         run->was_tried = run->is_over = true;
         return;
@@ -211,7 +210,7 @@ void model_router__attempt(const struct model_router *router, const struct model
                       &route->model);
     const enum shoal_err rc = call->attempt(route, call->arg, why);
     model_meter_end(&route->meter, rc);
-    note_outcome(router, call, route, rc, why);
+    note_outcome(router, call, route, &guard, rc, why);
     model_bill_add(router, route);
     run->rc = rc;
     run->was_tried = true;

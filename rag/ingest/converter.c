@@ -7,6 +7,7 @@
 #include "base/scan.h"
 #include "base/scope.h"
 #include "extract/reader.h"
+#include "rag/ingest/extractor.h"
 #include "text/document.h"
 
 #include <inttypes.h>
@@ -16,6 +17,10 @@
 
 #define TIMEOUT_S 300
 #define TIMEOUT_S_MAX 3600
+/* Each run of a command may load a layout model, outside the memory budget. */
+#define COMMAND_CALLS 2
+#define SERVER_CALLS 8
+#define CALLS_MAX 128
 
 /* --- the option ------------------------------------------------------------------------------- */
 
@@ -32,15 +37,21 @@ static enum shoal_err take_setting(struct converter *v, char *word, struct errbu
                    ? SHOAL_OK
                    : err_set(why, SHOAL_EINVAL, "key-env: the variable must hold one line");
     }
-    const bool is_timeout = word != NULL && strcmp(key, "timeout") == 0 && strlen(word) < 5 &&
-                            line_has_only(slice_from_str(word), "0123456789");
-    v->timeout_s = is_timeout ? (uint32_t)strtoul(word, NULL, 10) : 0;
-    return v->timeout_s >= 1 && v->timeout_s <= TIMEOUT_S_MAX
-               ? SHOAL_OK
-               : err_set(why, SHOAL_EINVAL,
-                         "give a URL or a program's absolute path; zone=NAME, key-env=VARIABLE and "
-                         "timeout=SECONDS (1 to %d) may stand before it",
-                         TIMEOUT_S_MAX);
+    const bool is_number = word != NULL && strlen(word) < 5 &&
+                           line_has_only(slice_from_str(word), "0123456789");
+    const uint32_t number = is_number ? (uint32_t)strtoul(word, NULL, 10) : 0;
+    if (strcmp(key, "timeout") == 0 && number >= 1 && number <= TIMEOUT_S_MAX) {
+        v->timeout_s = number;
+        return SHOAL_OK;
+    }
+    if (strcmp(key, "parallel") == 0 && number >= 1 && number <= CALLS_MAX) {
+        v->calls_max = number;
+        return SHOAL_OK;
+    }
+    return err_set(why, SHOAL_EINVAL,
+                   "give a URL or a program's absolute path; zone=NAME, key-env=VARIABLE, "
+                   "timeout=SECONDS (1 to %d) and parallel=FILES (1 to %d) may stand before it",
+                   TIMEOUT_S_MAX, CALLS_MAX);
 }
 
 static enum shoal_err take_line(struct converter *v, char *line, struct errbuf *why)
@@ -69,6 +80,9 @@ static enum shoal_err take_line(struct converter *v, char *line, struct errbuf *
         return err_set(why, SHOAL_EINVAL,
                        "give patterns, and then one URL, or a command of under %d words and no key",
                        CONVERTER_WORDS_MAX);
+    }
+    if (v->calls_max == 0) {
+        v->calls_max = v->words[0][0] == '/' ? COMMAND_CALLS : SERVER_CALLS;
     }
     return v->words[0][0] != '/' || access(v->words[0], X_OK) == 0
                ? SHOAL_OK
@@ -148,6 +162,34 @@ static enum shoal_err on_part(void *arg, const struct extract_part *part, struct
     return p->take(p->arg, &own, why);
 }
 
+/* The wait for a turn leaves half of the request's time for the converter and the own reader. */
+static enum shoal_err call_guarded(const struct converter_job *job, const char *name,
+                                   struct buf *out, const char **type, struct errbuf *why)
+{
+    const struct query_context *ctx = job->ctx;
+    char patterns[DEPENDENCY_NAME_MAX + 1];
+    (void)slice_put(patterns, sizeof(patterns), 0, slice_from_str(job->converter->patterns));
+    for (char *end = strchr(patterns, '\n'); end != NULL; end = strchr(end, '\n')) {
+        *end = ',';
+    }
+    const struct dependency converter = extractor__dependency(job->gateway, DEPENDENCY_CONVERTER,
+                                                              patterns, job->converter->calls_max);
+    SCOPED(dependency_leave) struct dependency_guard guard = { .dependency = &converter };
+    const uint64_t now_ns = clock_mono_ns(ctx->clock);
+    const uint64_t left_ns = ctx->deadline_ns > now_ns ? ctx->deadline_ns - now_ns : 0;
+    TRY(dependency_enter(&guard, ctx->flow, ctx->clock, now_ns + (left_ns / 2), why));
+    const enum shoal_err rc = job->all->is_stopping ? SHOAL_ECANCELED
+                                                    : converter__call(job, name, out, type, why);
+    if (rc == SHOAL_OK) {
+        dependency_report(&guard, DEPENDENCY_WORKED, NULL);
+    } else if (job->all->is_stopping || rc == SHOAL_ENOMEM) {
+        dependency_report(&guard, DEPENDENCY_INCONCLUSIVE, NULL);
+    } else {
+        dependency_report(&guard, DEPENDENCY_FAILED, err_why(why, rc));
+    }
+    return rc;
+}
+
 static enum shoal_err convert(const struct converter_job *job, const char *name,
                               struct converted_parts *p, struct errbuf *why)
 {
@@ -156,13 +198,12 @@ static enum shoal_err convert(const struct converter_job *job, const char *name,
     if (!converter_is_allowed(job->converter, job->collection, job->ctx)) {
         return err_set(why, SHOAL_EDENIED, CONVERTER_FORBIDDEN);
     }
-    TRY(converter__call(job, name, &text, &source.type, why));
+    TRY(call_guarded(job, name, &text, &source.type, why));
     if (text.len == 0 || !json_is_utf8(buf_slice(&text))) {
         return err_set(why, SHOAL_EPARSE, "it returned no text in UTF-8");
     }
     TRY(extract_open_bytes(buf_slice(&text), &source.fd, why));
-    const enum shoal_err rc = extract_file(&source, job->ctx->clock, job->ctx->deadline_ns, on_part,
-                                           p, why);
+    const enum shoal_err rc = extractor_read(job->gateway, job->ctx, &source, on_part, p, why);
     (void)close(source.fd);
     return rc;
 }
@@ -173,7 +214,7 @@ enum shoal_err converter_extract(const struct converter_job *job,
 {
     const struct query_context *ctx = job->ctx;
     if (job->converter == NULL) {
-        return extract_file(source, ctx->clock, ctx->deadline_ns, take, arg, why);
+        return extractor_read(job->gateway, ctx, source, take, arg, why);
     }
     struct converted_parts p = { .take = take, .arg = arg, .mark = job->converter->mark };
     enum shoal_err rc = convert(job, source->name, &p, why);
@@ -188,7 +229,7 @@ enum shoal_err converter_extract(const struct converter_job *job,
              LOG_ERR(rc, why));
     err_clear(why);
     p.mark = NULL;
-    rc = extract_file(source, ctx->clock, ctx->deadline_ns, on_part, &p, why);
+    rc = extractor_read(job->gateway, ctx, source, on_part, &p, why);
     return rc == SHOAL_OK || p.has_begun
                ? rc
                : err_prefix(why, rc, "without its converter (%s)", p.failure.text);

@@ -23,6 +23,7 @@ struct converter {
     const char *zone; /* empty: none */
     const char *key;  /* of a server; NULL: none */
     uint32_t timeout_s;
+    uint32_t calls_max; /* files that it gets at a time */
     char mark[32]; /* stands in the `reader` of its documents, and changes with `words` */
 };
 
@@ -46,7 +47,10 @@ const struct converter *converters_find(const struct converters *all, struct sli
 bool converter_is_allowed(const struct converter *v, const struct collection *c,
                           const struct query_context *ctx);
 
+struct gateway;
+
 struct converter_job {
+    struct gateway *gateway; /* reports the outcome; may be NULL */
     const struct converters *all;
     const struct converter *converter; /* NULL: the file has none */
     const struct collection *collection;
@@ -54,8 +58,9 @@ struct converter_job {
     struct slice bytes;
 };
 
-/* As extract_file(), whose `source` has the job's bytes. If the converter fails or is not allowed,
- * the file is read without it, and gets a warning. SHOAL_EUNAVAILABLE: the server is stopping. */
+/* As extractor_read(), whose `source` has the job's bytes. If the converter fails, is not allowed
+ * or has no turn for it, the file is read without it, and gets a warning. SHOAL_EUNAVAILABLE: the
+ * server is stopping. */
 SHOAL_MUST_CHECK enum shoal_err converter_extract(const struct converter_job *job,
                                                   const struct extract_source *source,
                                                   extract_take_fn *take, void *arg,

@@ -4,10 +4,10 @@
 #include "base/old_glibc.h"
 #include "base/scan.h"
 #include "base/scope.h"
+#include "base/wait.h"
 
 #include <errno.h>
 #include <fcntl.h>
-#include <poll.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -71,7 +71,7 @@ static enum shoal_err await_child(struct command_run *c, pid_t pid, int fd, stru
         if (waitid(P_PID, (id_t)pid, &end, WEXITED | WNOHANG | WNOWAIT) != 0) {
             return err_errno(why, errno, "it cannot be waited for");
         }
-        const int ready = poll(&output, 1, end.si_pid != 0 ? 0 : POLL_MS);
+        const int ready = wait_poll(&output, 1, end.si_pid != 0 ? 0 : POLL_MS);
         const ssize_t got = ready > 0 ? read(fd, block, sizeof(block)) : 0;
         output.fd = ready > 0 && got == 0 ? -1 : output.fd;
         if (got > 0) {
@@ -104,7 +104,7 @@ static enum shoal_err run_in(struct command_run *c, const char *dir, struct errb
         rc = await_child(c, pid, ends[0], why);
         (void)kill(pid, SIGKILL); /* It may not lead its group yet. */
         (void)kill(-pid, SIGKILL);
-        (void)waitpid(pid, NULL, 0);
+        (void)wait_child(pid, NULL);
     }
     (void)close(ends[0]);
     return rc;

@@ -147,6 +147,7 @@ static enum shoal_err put(struct gateway *g, struct document_progress *progress,
         b.sources[i + 1] = documents_reuse_source(g, request->others[i], b.ctx);
     }
     struct documents_request titled = *request;
+    titled.gateway = g;
     titled.converters = rag_parts(g)->converters;
     TRY(documents_complete_updates(&b, &titled, r.why));
     TRY(documents_prepare(&titled, rag_parts(g)->parsers, b.collection, b.sources, b.ctx, &b.in,

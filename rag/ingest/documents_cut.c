@@ -8,6 +8,7 @@
 #include "rag/ingest/documents_head.h"
 #include "rag/ingest/documents_named.h"
 #include "rag/ingest/documents_scan.h"
+#include "rag/ingest/extractor.h"
 #include "shard/state/op.h"
 #include "text/chunk/condense.h"
 
@@ -43,11 +44,7 @@ static enum shoal_err append(struct document_in *d, const struct text_chunk *chu
 static enum shoal_err parse(const struct documents_cutter *c, struct parser_job *jobs, size_t len,
                             struct errbuf *why)
 {
-    const struct parser_request request = { .owner = c->owner,
-                                            .clock = c->ctx->clock,
-                                            .deadline_ns = c->ctx->deadline_ns,
-                                            .arena = c->ctx->arena };
-    return parser_pool_parse(c->parsers, &request, jobs, len, why);
+    return extractor_parse(c->gateway, c->ctx, c->parsers, c->owner, jobs, len, why);
 }
 
 enum shoal_err documents_add_warning(struct slice *warnings, struct slice text, struct arena *arena)
@@ -148,8 +145,12 @@ static enum shoal_err cut_file(const struct documents_cutter *cutter, struct doc
     const struct query_context *ctx = cutter->ctx;
     struct arena *arena = ctx->arena;
     struct file_cutting c = { .cutter = cutter, .document = d };
-    const struct converter_job job = { cutter->converters, d->converter, cutter->collection, ctx,
-                                       d->data };
+    const struct converter_job job = { .gateway = cutter->gateway,
+                                       .all = cutter->converters,
+                                       .converter = d->converter,
+                                       .collection = cutter->collection,
+                                       .ctx = ctx,
+                                       .bytes = d->data };
     int fd = -1;
     TRY(extract_open_bytes(d->data, &fd, why));
     char *name = arena_strndup(arena, d->name.data, d->name.len);
@@ -188,13 +189,12 @@ static enum shoal_err name_owner(const struct collection *c, const struct query_
     return rc;
 }
 
-enum shoal_err documents_cut_begin(struct documents_cutter *out, struct parser_pool *parsers,
-                                   const struct collection *c, const struct query_context *ctx,
-                                   const struct document_in *list, size_t len, struct errbuf *why)
+enum shoal_err documents_cut_begin(struct documents_cutter *out, const struct document_in *list,
+                                   size_t len, struct errbuf *why)
 {
-    *out = (struct documents_cutter){ .parsers = parsers, .collection = c, .ctx = ctx };
+    const struct query_context *ctx = out->ctx;
     out->jobs = arena_array(ctx->arena, len, sizeof(*out->jobs));
-    if (out->jobs == NULL || name_owner(c, ctx, &out->owner) != SHOAL_OK) {
+    if (out->jobs == NULL || name_owner(out->collection, ctx, &out->owner) != SHOAL_OK) {
         return SHOAL_ENOMEM;
     }
     for (size_t i = 0; i < len; i++) {

@@ -13,8 +13,9 @@
 #include "extract/parser/pool.h"
 #include "rag/ingest/documents_prepare.h"
 
-/* Holds the parsed texts of one request. */
+/* Holds the parsed texts of one request. The caller sets all but `owner` and `jobs`. */
 struct documents_cutter {
+    struct gateway *gateway;
     struct parser_pool *parsers;
     const char *owner;
     const struct collection *collection;
@@ -25,12 +26,9 @@ struct documents_cutter {
 };
 
 /* Parses the texts of all documents at once; list[i].place is i, and a document that is all zeros
- * costs nothing. Only the errors of parser_pool_parse() are returned: documents_cut() tells those
- * of single documents. */
+ * costs nothing. Only the errors of extractor_parse() are returned: documents_cut() tells those of
+ * single documents. */
 SHOAL_MUST_CHECK enum shoal_err documents_cut_begin(struct documents_cutter *out,
-                                                    struct parser_pool *parsers,
-                                                    const struct collection *c,
-                                                    const struct query_context *ctx,
                                                     const struct document_in *list, size_t len,
                                                     struct errbuf *why);
 

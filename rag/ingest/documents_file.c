@@ -108,8 +108,12 @@ enum shoal_err documents_put_file(struct gateway *g, struct strict_request r, st
     TRY(check_request(r, id));
     (void)snprintf(u.hash, sizeof(u.hash), "%016" PRIx64, hash64(bytes.data, bytes.len));
     const struct converters *all = rag_parts(g)->converters;
-    const struct converter_job job = { all, converters_find(all, id, id), r.collection, r.ctx,
-                                       bytes };
+    const struct converter_job job = { .gateway = g,
+                                       .all = all,
+                                       .converter = converters_find(all, id, id),
+                                       .collection = r.collection,
+                                       .ctx = r.ctx,
+                                       .bytes = bytes };
     const struct document_in copy = { .id = id,
                                       .hash = slice_from_str(u.hash),
                                       .file = bytes,

@@ -162,7 +162,12 @@ enum shoal_err documents_prepare(const struct documents_request *request,
                                  struct errbuf *why)
 {
     struct hash_map ids;
-    struct documents_cutter cutter;
+    struct documents_cutter cutter = { .gateway = request->gateway,
+                                       .parsers = parsers,
+                                       .collection = c,
+                                       .ctx = ctx,
+                                       .sources = sources,
+                                       .converters = request->converters };
     struct errbuf *problems = arena_array(ctx->arena, request->len, sizeof(*problems));
     if (begin_batch(request->len, ctx->arena, &ids, out) != SHOAL_OK || problems == NULL) {
         return SHOAL_ENOMEM;
@@ -179,12 +184,10 @@ enum shoal_err documents_prepare(const struct documents_request *request,
                           "id: the rules of a source keep the caller from this path");
         }
     }
-    enum shoal_err rc = documents_cut_begin(&cutter, parsers, c, ctx, out->list, request->len, why);
+    enum shoal_err rc = documents_cut_begin(&cutter, out->list, request->len, why);
     if (rc != SHOAL_OK) {
         return rc;
     }
-    cutter.sources = sources;
-    cutter.converters = request->converters;
     for (size_t place = 0; place < request->len; place++) {
         struct errbuf *own = &problems[place];
         out->list[out->len] = out->list[place];

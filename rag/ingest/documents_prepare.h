@@ -117,6 +117,7 @@ static inline bool documents_is_one_of_parts(const struct document_in *d)
 }
 
 struct caller;
+struct gateway;
 struct vector_cache;
 
 struct documents_request {
@@ -133,6 +134,7 @@ struct documents_request {
     /* The service sets these. */
     const struct caller *caller;
     const struct converters *converters; /* likewise; may be NULL */
+    struct gateway *gateway;             /* reports on them and the extractor; may be NULL */
     struct vector_cache *cache;          /* keeps and lends replaced vectors; NULL: none are kept */
     const struct collection *others[DOCUMENTS_OTHERS_MAX]; /* of `reuse_from`; NULL: none */
 };

@@ -19,8 +19,8 @@
 /* A failing embedder is called again after so long: for the status, and by the monitor. */
 #define RETRY_ASKED_NS (5 * NS_PER_S)
 #define RETRY_NS (60 * NS_PER_S)
-/* A provider's last failure is listed so long, unless a call succeeds. */
-#define PROVIDER_FAILURE_NS (600 * NS_PER_S)
+/* A dependency's last failure is listed so long, unless a call succeeds. */
+#define DEPENDENCY_FAILURE_NS (600 * NS_PER_S)
 #define REFUSAL_NS (30 * NS_PER_S) /* A process that is refused asks again sooner. */
 
 /* An empty cause clears the collection's problem. */
@@ -242,7 +242,9 @@ static enum shoal_err check_all(struct call *call, const struct catalog_map *m, 
                    shortfalls == 1 ? "shard has" : "shards have");
     set(call, PROBLEM_UNDER_REPLICATED, "", shortfalls > 0 ? cause : "");
     check_issuer(call);
-    expire(call, PROBLEM_PROVIDER_CALL, PROVIDER_FAILURE_NS);
+    expire(call, PROBLEM_PROVIDER_CALL, DEPENDENCY_FAILURE_NS);
+    expire(call, PROBLEM_CONVERTER, DEPENDENCY_FAILURE_NS);
+    expire(call, PROBLEM_EXTRACTOR, DEPENDENCY_FAILURE_NS);
     expire(call, PROBLEM_TOO_OLD, REFUSAL_NS);
     expire(call, PROBLEM_REQUESTS, OPERATION_FAILURE_NS);
     TRY(MODULE_HOOK(check_health, call, m, retry_ns));

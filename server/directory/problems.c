@@ -79,6 +79,14 @@ const struct problem_class problem_classes[PROBLEM_KINDS_LEN] = {
                            .is_shared = true },
     [PROBLEM_PROVIDER_CALL] = { "provider_failing", "Run `shoal provider check`.",
                                 .is_shared = true },
+    [PROBLEM_CONVERTER] = { "converter_failing",
+                            "Check the command or the server that --converter names for these "
+                            "patterns.",
+                            .is_shared = true },
+    [PROBLEM_EXTRACTOR] = { "extractor_failing",
+                            "Install shoal-extract of this release beside shoald, or name it in "
+                            "SHOAL_EXTRACT.",
+                            .is_shared = true },
     [PROBLEM_LIMITS_STORE] = { "redis_failing", "Check the Redis server and --limits-store.",
                                .is_shared = true },
     [PROBLEM_CERTIFICATE] = { "certificate_expiring", "Renew it, and send the process SIGHUP.",

@@ -1,11 +1,11 @@
 #include "slm/chat/template.h"
 
 #include "base/err_cause.h"
+#include "base/wait.h"
 #include "slm/chat/llama_common.h"
 
 #include <errno.h>
 #include <fcntl.h>
-#include <poll.h>
 #include <signal.h>
 #include <stdlib.h>
 #include <sys/resource.h>
@@ -134,13 +134,14 @@ static bool survives_trial(const struct llama_model *model, struct slice source)
     (void)close(fds[1]);
     struct pollfd report = { .fd = fds[0], .events = POLLIN };
     int ready = 0;
-    while (child > 0 && (ready = poll(&report, 1, TRIAL_WAIT_MS)) < 0 && errno == EINTR) {
+    while (child > 0 && (ready = wait_poll(&report, 1, TRIAL_WAIT_MS)) < 0 && errno == EINTR) {
     }
     const bool has_died = ready > 0 && read(fds[0], &byte, 1) == 0;
     if (child > 0 && ready <= 0) {
         (void)kill(child, SIGKILL);
     }
-    while (child > 0 && waitpid(child, NULL, 0) < 0 && errno == EINTR) {
+    if (child > 0) {
+        (void)wait_child(child, NULL);
     }
     (void)close(fds[0]);
     return !has_died;

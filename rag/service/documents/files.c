@@ -1,7 +1,7 @@
 #include "rag/service/documents/files.h"
 
 #include "base/scope.h"
-#include "extract/extract.h"
+#include "rag/ingest/extractor.h"
 #include "rag/service/documents/plain_id.h"
 
 enum shoal_err files_put(struct call *call, struct slice bytes, struct document_outcome *out)
@@ -34,8 +34,8 @@ enum shoal_err files_get_page(struct call *call, struct slice *out)
         return err_set(&call->why, SHOAL_EINVAL, "only a PDF file has pictures of its pages");
     }
     SCOPED(buf_release) struct buf png = buf_make(EXTRACT_PAGE_BYTES_MAX);
-    const enum shoal_err rc = extract_page(file, (uint32_t)page.value.num, call->ctx.clock,
-                                           call->ctx.deadline_ns, &png, &call->why);
+    const enum shoal_err rc = extractor_render(call->gateway, &call->ctx, file,
+                                               (uint32_t)page.value.num, &png, &call->why);
     return rc == SHOAL_OK ? buf_keep(&png, call->arena, out)
                           : documents_refuse_file(rc, &call->why);
 }

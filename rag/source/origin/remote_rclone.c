@@ -8,12 +8,12 @@
 #include "base/log.h"
 #include "base/old_glibc.h"
 #include "base/scan.h"
+#include "base/wait.h"
 #include "rag/source/origin/remote.h"
 #include "sync/files.h"
 
 #include <errno.h>
 #include <fcntl.h>
-#include <poll.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -128,7 +128,7 @@ static enum shoal_err read_output(struct rclone_run *run, int fd, struct errbuf 
         if (atomic_load(run->remote->cancel)) {
             return SHOAL_ECANCELED;
         }
-        if (poll(&output, 1, POLL_MS) <= 0) {
+        if (wait_poll(&output, 1, POLL_MS) <= 0) {
             continue;
         }
         const ssize_t got = read(fd, text + len, sizeof(text) - len);
@@ -172,7 +172,7 @@ static enum shoal_err run_rclone(struct rclone_run *run, struct errbuf *why)
     if (pid > 0 && rc != SHOAL_OK) {
         (void)kill(pid, SIGKILL);
     }
-    if (pid < 0 || waitpid(pid, &status, 0) < 0 || rc != SHOAL_OK) {
+    if (pid < 0 || wait_child(pid, &status) < 0 || rc != SHOAL_OK) {
         return rc != SHOAL_OK ? rc : err_errno(why, errno, "cannot wait for rclone");
     }
     run->has_exited = WIFEXITED(status);
