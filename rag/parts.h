@@ -23,6 +23,7 @@ struct rag_parts {
     const char *source_roots; /* as in rag/source/source_roots.h */
     struct retention *retention;
     const struct converters *converters;
+    struct conversion_job *conversions;
 };
 
 static inline struct rag_parts *rag_parts(struct gateway *g)

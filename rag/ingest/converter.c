@@ -141,6 +141,7 @@ struct converted_parts {
     void *arg;
     const char *mark; /* NULL: the converter has failed */
     struct errbuf failure;
+    bool has_answered; /* The converter has worked, so it would say the same again. */
     bool has_begun;
 };
 
@@ -199,6 +200,7 @@ static enum shoal_err convert(const struct converter_job *job, const char *name,
         return err_set(why, SHOAL_EDENIED, CONVERTER_FORBIDDEN);
     }
     TRY(call_guarded(job, name, &text, &source.type, why));
+    p->has_answered = true;
     if (text.len == 0 || !json_is_utf8(buf_slice(&text))) {
         return err_set(why, SHOAL_EPARSE, "it returned no text in UTF-8");
     }
@@ -218,7 +220,7 @@ enum shoal_err converter_extract(const struct converter_job *job,
     }
     struct converted_parts p = { .take = take, .arg = arg, .mark = job->converter->mark };
     enum shoal_err rc = convert(job, source->name, &p, why);
-    if (rc == SHOAL_OK || p.has_begun) {
+    if (rc == SHOAL_OK || p.has_begun || job->has_missed == NULL) {
         return rc;
     }
     if (job->all->is_stopping) {
@@ -229,6 +231,8 @@ enum shoal_err converter_extract(const struct converter_job *job,
              LOG_ERR(rc, why));
     err_clear(why);
     p.mark = NULL;
+    *job->has_missed = !p.has_answered &&
+                       converter_is_allowed(job->converter, job->collection, ctx);
     rc = extractor_read(job->gateway, ctx, source, on_part, &p, why);
     return rc == SHOAL_OK || p.has_begun
                ? rc

@@ -56,6 +56,9 @@ struct converter_job {
     const struct collection *collection;
     const struct query_context *ctx;
     struct slice bytes;
+    /* Is set before the own reader begins, if a later try may succeed. NULL: the file is not read
+     * without its converter. */
+    bool *has_missed;
 };
 
 /* As extractor_read(), whose `source` has the job's bytes. If the converter fails, is not allowed

@@ -13,6 +13,7 @@
 #include "rag/ingest/documents_payload.h"
 #include "rag/ingest/documents_reuse.h"
 #include "rag/ingest/documents_store.h"
+#include "rag/ingest/pending_conversion.h"
 #include "rag/parts.h"
 #include "rag/retrieve/passages.h"
 #include "rag/retrieve/word_index.h"
@@ -157,7 +158,9 @@ static enum shoal_err put(struct gateway *g, struct document_progress *progress,
     if (request->defers) {
         TRY(backlog_open(g, b.collection, b.ctx, request->caller, &b.ticket, r.why));
     }
+    TRY(pending_conversions_note(&b, &titled));
     TRY(store_with_progress(&b, progress, request, r.why));
+    pending_conversions_wake(&b);
     return list_outcomes(&b, out);
 }
 

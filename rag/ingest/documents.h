@@ -59,8 +59,9 @@ SHOAL_MUST_CHECK enum shoal_err documents_put(struct gateway *g, struct document
 /* Reads a file and stores it as `shoal ingest` does, and keeps its original. The id's ending helps
  * to tell its kind. SHOAL_EVALIDATION: it cannot be read. Else the errors are those of
  * documents_put() and extract_file(). */
-SHOAL_MUST_CHECK enum shoal_err documents_put_file(struct gateway *g, struct strict_request r,
-                                                   struct slice id, struct slice bytes,
+SHOAL_MUST_CHECK enum shoal_err documents_put_file(struct gateway *g, const struct caller *caller,
+                                                   struct strict_request r, struct slice id,
+                                                   struct slice bytes,
                                                    const uint8_t op_id[OP_ID_LEN],
                                                    struct document_outcome *out);
 /* Turns the errors by which extract/ refuses a file into SHOAL_EVALIDATION. They would look like a

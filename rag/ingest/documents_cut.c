@@ -150,7 +150,9 @@ static enum shoal_err cut_file(const struct documents_cutter *cutter, struct doc
                                        .converter = d->converter,
                                        .collection = cutter->collection,
                                        .ctx = ctx,
-                                       .bytes = d->data };
+                                       .bytes = d->data,
+                                       .has_missed = d->is_retry ? NULL
+                                                                 : &d->has_missed_converter };
     int fd = -1;
     TRY(extract_open_bytes(d->data, &fd, why));
     char *name = arena_strndup(arena, d->name.data, d->name.len);

@@ -191,6 +191,14 @@ enum shoal_err draft_hide(struct document_draft *draft, struct slice revision, s
                             revision);
 }
 
+enum shoal_err draft_check_retry(const struct document_draft *draft, const struct document_in *d,
+                                 struct errbuf *why)
+{
+    return d->is_retry && draft->is_open && !slice_equal(draft->upload.first.hash, d->hash)
+               ? err_set(why, SHOAL_ECONFLICT, "another version of the document is on its way")
+               : SHOAL_OK;
+}
+
 enum shoal_err draft_check_cluster(struct gateway *g, struct errbuf *why)
 {
     return directory_require(gateway_parts(g)->directory, CLUSTER_0_7, "changing a large document",

@@ -49,6 +49,9 @@ struct stored_document {
 SHOAL_MUST_CHECK enum shoal_err documents_read_stored(struct documents_writer *w,
                                                       struct stored_document *list, size_t len,
                                                       struct errbuf *why);
+/* A retry in the background gives way to a version that a client is sending. SHOAL_ECONFLICT. */
+SHOAL_MUST_CHECK enum shoal_err draft_check_retry(const struct document_draft *draft,
+                                                  const struct document_in *d, struct errbuf *why);
 
 bool revisions_have(struct revision_list revisions, struct slice revision);
 /* Makes a new revision. */

@@ -15,11 +15,13 @@
 struct file_upload {
     struct gateway *gateway;
     struct strict_request request;
+    const struct caller *caller;
     const uint8_t *op_id;
     struct slice id, bytes;
     char hash[17];
     uint32_t part;      /* The next part with text gets this number. */
     bool is_unstorable; /* The collection has refused a part, so the error is not the file's. */
+    bool has_missed_converter;
     struct document_outcome *out;
 };
 
@@ -33,7 +35,7 @@ static enum shoal_err put(struct file_upload *u, const struct document_in *d,
                           struct strict_request r)
 {
     struct documents_stored stored;
-    const struct documents_request request = { .list = d, .len = 1 };
+    const struct documents_request request = { .list = d, .len = 1, .caller = u->caller };
     TRY(documents_put(u->gateway, NULL, r, &request, u->op_id, &stored));
     struct arena *lasting = u->request.ctx->arena;
     u->part += stored.chunks > 0;
@@ -56,6 +58,7 @@ static enum shoal_err put_part(struct file_upload *u, const struct extract_part 
                              .file = part->is_last ? u->bytes : SLICE_LIT(""),
                              .size = u->bytes.len,
                              .line = part->line,
+                             .has_missed_converter = u->has_missed_converter,
                              .is_part = part->number > 0 || !part->is_last,
                              .part = u->part,
                              .is_last = part->is_last };
@@ -97,13 +100,17 @@ static enum shoal_err check_request(struct strict_request r, struct slice id)
     return document_check_lengths(&(struct document_in){ .id = id }, r.why);
 }
 
-enum shoal_err documents_put_file(struct gateway *g, struct strict_request r, struct slice id,
-                                  struct slice bytes, const uint8_t op_id[OP_ID_LEN],
-                                  struct document_outcome *out)
+enum shoal_err documents_put_file(struct gateway *g, const struct caller *caller,
+                                  struct strict_request r, struct slice id, struct slice bytes,
+                                  const uint8_t op_id[OP_ID_LEN], struct document_outcome *out)
 {
-    struct file_upload u = {
-        .gateway = g, .request = r, .op_id = op_id, .id = id, .bytes = bytes, .out = out
-    };
+    struct file_upload u = { .gateway = g,
+                             .request = r,
+                             .caller = caller,
+                             .op_id = op_id,
+                             .id = id,
+                             .bytes = bytes,
+                             .out = out };
     *out = (struct document_outcome){ .id = id };
     TRY(check_request(r, id));
     (void)snprintf(u.hash, sizeof(u.hash), "%016" PRIx64, hash64(bytes.data, bytes.len));
@@ -113,7 +120,8 @@ enum shoal_err documents_put_file(struct gateway *g, struct strict_request r, st
                                        .converter = converters_find(all, id, id),
                                        .collection = r.collection,
                                        .ctx = r.ctx,
-                                       .bytes = bytes };
+                                       .bytes = bytes,
+                                       .has_missed = &u.has_missed_converter };
     const struct document_in copy = { .id = id,
                                       .hash = slice_from_str(u.hash),
                                       .file = bytes,

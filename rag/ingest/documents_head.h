@@ -23,6 +23,7 @@
  *     "file"       {"size", "type"}: the file's bytes are this point's attachment
  *                  (documents_original.h)
  *     "file_follows"  true: "file" was to come later, unless it is there by now
+ *     "pending_conversion"  the file has missed its converter (pending_conversion.h)
  *     "scan"       what a copy of the file needs to do without OCR (documents_scan.h)
  *     "parts", "revisions"  of a large document: their number, and the revision of each
  *

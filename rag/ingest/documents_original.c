@@ -38,6 +38,9 @@ static enum shoal_err attach_file(struct documents_writer *w, void *arg, struct 
     if (!slice_equal(head.hash, d->hash)) {
         return SHOAL_OK; /* Another request has replaced or deleted the document. */
     }
+    if (d->file.len == 0) { /* It is only held for its converter. */
+        return head.has_file ? SHOAL_OK : documents_attach(w, &head, d->data, why);
+    }
     char *member = arena_alloc(w->batch->ctx->arena, MEMBER_BYTES_MAX);
     TRY_ALLOC(member);
     (void)snprintf(member, MEMBER_BYTES_MAX, "{\"size\":%zu,\"type\":\"application/%s\"}",
@@ -56,7 +59,8 @@ enum shoal_err documents_keep_original(const struct documents_batch *b, const st
                                        struct document_in *d, struct errbuf *why)
 {
     struct documents_writer w;
-    if (!is_wanted(b, d) || d->file.len > STORE_ORIGINAL_BYTES_MAX) {
+    if (d->pending_conversion.len == 0 &&
+        (!is_wanted(b, d) || d->file.len > STORE_ORIGINAL_BYTES_MAX)) {
         return SHOAL_OK;
     }
     documents_writer_init(&w, b, c, b->op_id);

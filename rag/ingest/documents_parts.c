@@ -139,6 +139,7 @@ static enum shoal_err plan_part(struct documents_writer *w, const struct documen
     if (p->stored.is_closed) {
         return documents_refuse_taken(why);
     }
+    TRY(draft_check_retry(&p->stored.draft, d, why));
     TRY(d->part == 0 ? begin_upload(w, p, why) : continue_upload(w, p, why));
     documents_hash(&p->d);
     if (p->is_committed || d->chunks_len == 0) {

@@ -8,6 +8,7 @@
 #include "rag/ingest/documents_reuse.h"
 #include "rag/ingest/documents_scan.h"
 #include "rag/ingest/documents_tables.h"
+#include "rag/ingest/pending_conversion.h"
 #include "rag/retrieve/passages.h"
 #include "rag/retrieve/spans.h"
 #include "rag/retrieve/word_index.h"
@@ -49,15 +50,17 @@ static void put_reading(struct json_writer *w, const struct document_in *d)
     const uint32_t last_page = d->chunks_len > 0 ? d->chunks[d->chunks_len - 1].page : 0;
     const uint32_t pages = d->has_pages ? d->pages : last_page;
     const bool is_typed_text = d->type.len > 0 && d->data.data == NULL && d->reader.len == 0;
-    JSON_ADD(w, KV("hash", d->hash), KV("size", d->size), KV_IF(pages > 0, KV("pages", pages)),
-             KV_IF(d->reader.len > 0, KV("reader", d->reader)),
-             KV_IF(d->modified > 0, KV("modified", d->modified)),
-             KV_IF(d->file_follows, KV("file_follows", d->file_follows)),
-             KV_IF(d->warnings.len > 0, KV_RAW("warnings", d->warnings)),
-             KV_IF(is_typed_text, KV("type", d->type)),
-             KV_IF(d->chunking.words_max > 0, KV("chunk_words", d->chunking.words_max)),
-             KV_IF(d->original.len > 0, KV_RAW("original", d->original)),
-             KV("reading_hash", d->reading_hash));
+    JSON_ADD(
+        w, KV("hash", d->hash), KV("size", d->size), KV_IF(pages > 0, KV("pages", pages)),
+        KV_IF(d->reader.len > 0, KV("reader", d->reader)),
+        KV_IF(d->modified > 0, KV("modified", d->modified)),
+        KV_IF(d->file_follows, KV("file_follows", d->file_follows)),
+        KV_IF(d->warnings.len > 0, KV_RAW("warnings", d->warnings)),
+        KV_IF(is_typed_text, KV("type", d->type)),
+        KV_IF(d->chunking.words_max > 0, KV("chunk_words", d->chunking.words_max)),
+        KV_IF(d->original.len > 0, KV_RAW("original", d->original)),
+        KV_IF(d->pending_conversion.len > 0, KV_RAW(PENDING_CONVERSION, d->pending_conversion)),
+        KV("reading_hash", d->reading_hash));
 }
 
 void documents_put_record(struct json_writer *w, const struct documents_batch *b,
@@ -208,7 +211,8 @@ void documents_measure(struct document_in *d, const struct document_facts *facts
 {
     const struct document_metadata *m = &facts->metadata;
     d->chunk_facts_bytes = facts->readers.len + (2 * facts->source.len) + facts->chunk_metadata.len;
-    d->record_bytes = d->original.len + m->all.len + m->given_fields.len + m->file.len;
+    d->record_bytes = d->original.len + d->pending_conversion.len + m->all.len +
+                      m->given_fields.len + m->file.len;
 }
 
 size_t documents_chunk_bytes(const struct documents_batch *b, const struct document_in *d,

@@ -90,8 +90,8 @@ static enum shoal_err complete(struct document_in *d, struct arena *arena, struc
         d->metadata_change = d->metadata;
         d->metadata = SLICE_LIT("");
     }
-    d->keeps_metadata = d->metadata.len == 0 &&
-                        (d->reader.len > 0 || d->line > 0 || d->reuses_ocr || d->is_update);
+    d->keeps_metadata = d->metadata.len == 0 && (d->reader.len > 0 || d->line > 0 ||
+                                                 d->reuses_ocr || d->is_update || d->is_retry);
     d->drops_file_metadata = d->drops_file_metadata || d->part > 0;
     d->is_last = d->is_last || !d->is_part;
     d->size = d->size > 0 ? d->size : d->text.len + d->data.len;

@@ -69,6 +69,8 @@ struct document_in {
     bool reuses_ocr;       /* It gets the text of a stored scan with the same hash. */
     bool drops_original;   /* `data` is not kept. */
     const struct converter *converter; /* A copy must be by this one; NULL: it is a scan. */
+    bool has_missed_converter;         /* With `data` the server sets it. */
+    bool is_retry;                     /* `data` is converted or refused (pending_conversion.h). */
     bool is_part;
     uint32_t part; /* from 0 */
     bool is_last;  /* No further part follows. It becomes true for a document in one piece. */
@@ -108,6 +110,7 @@ struct document_in {
     uint64_t version;     /* that it has afterwards; 0: it is only staged */
     uint64_t first_chunk; /* the number and the offset with which a part begins */
     uint64_t first_begin;
+    struct slice pending_conversion; /* the head's member (JSON); empty: it has none */
     struct slice kept_file; /* what the head says of the original (JSON); empty: it is not kept */
 };
 

@@ -67,6 +67,7 @@ static enum shoal_err plan_document(struct documents_writer *w, struct document_
                       (s->head.version != 0 || s->draft.guard.version != 0 || !may_hide);
         return SHOAL_OK;
     }
+    TRY(draft_check_retry(&s->draft, d, why));
     TRY(documents_facts_next(w, d, &s->head, facts, why));
     if (d->keeps_title && !slice_equal(d->title, s->head.title)) {
         return err_set_about(why, ERR_ABOUT_REQUEST, SHOAL_EUNAVAILABLE,

@@ -96,6 +96,7 @@ static enum shoal_err open_documents(struct process *p, struct rag_process *r, s
     r->retention.keep_s[RETAINED_RESPONSE] = config_u64(o->config, "keep-responses") / 1000;
     r->retention.bytes_max = config_u64(o->config, "keep-bytes");
     parts->converters = &r->converters;
+    parts->conversions = &r->conversions;
     TRY_PREFIX(converters_init(&r->converters, config_string(o->config, "converter"), o->data, why),
                why, "--converter");
     TRY(source_roots_check(parts->source_roots, why));
@@ -114,6 +115,7 @@ enum shoal_err rag_process_start(struct process *p, struct errbuf *why)
     if (p->service == NULL) {
         return SHOAL_OK;
     }
+    TRY(conversion_job_start(&r->conversions, p->service, why));
     TRY(retention_start(&r->retention, why));
     return sources_start(r->engine.parts.sources, p->service, why);
 }
@@ -152,6 +154,7 @@ void rag_process_close(struct process *p)
 {
     struct rag_process *r = p->module;
     sources_free(r->engine.parts.sources);
+    conversion_job_stop(&r->conversions);
     retention_stop(&r->retention);
     model_discovery_free(r->finder);
     model_worker_close(r->worker);

@@ -5,6 +5,7 @@
 #include "models/workers/model_fit.h"
 #include "models/workers/models.h"
 #include "rag/background/retention.h"
+#include "rag/ingest/conversion_job.h"
 #include "rag/ingest/converter.h"
 #include "rag/process/rag_engine.h"
 #include "rag/process/rag_options.h"
@@ -16,6 +17,7 @@ struct rag_process {
     struct model_discovery *finder;
     struct retention retention;
     struct converters converters;
+    struct conversion_job conversions;
     struct model_worker *worker;
     struct trusted_keys model_keys;
     struct models models;

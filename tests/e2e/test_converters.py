@@ -72,6 +72,8 @@ class Rig:
                               headers=key or KEY)
 
     def new(self, **settings: Any) -> None:
+        if self.count > 0:  # Its files would be tried again during later tests.
+            self.server.ok("DELETE", f"/collections/c{self.count}", headers=KEY)
         self.count += 1
         self.ok("PUT", "", {"embedder": "word-embed", **settings})
         (self.folder / "calls").write_text("")

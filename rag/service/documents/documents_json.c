@@ -263,7 +263,8 @@ static const struct json_key document_keys[] = {
       .description = "The file that `text` was read from, in base64, to keep as the original. With "
                      "`hash` and no `text`, it is added to the stored version with that hash." },
     { JSON_FIELD_OPT("drop_original", struct document_in, drops_original),
-      .description = "With `true`, the file in `data` is read but not kept." },
+      .description = "With `true`, the file in `data` is read but not kept. One that has missed "
+                     "its converter is held until its retries end." },
     { JSON_FIELD_OPT("file_follows", struct document_in, file_follows),
       .description = "With `true`, `file` is sent later. Until then, `grep` warns." },
     { JSON_BY("part", take_part), .max = DOCUMENT_PARTS_MAX,

@@ -11,7 +11,8 @@ enum shoal_err files_put(struct call *call, struct slice bytes, struct document_
     TRY(call_collection(call, &c));
     TRY(plain_id_check(c, call->names[1], &call->why));
     call_write_id(call, op_id);
-    return documents_put_file(call->gateway, call_strict(call), call->names[1], bytes, op_id, out);
+    return documents_put_file(call->gateway, call->caller, call_strict(call), call->names[1], bytes,
+                              op_id, out);
 }
 
 enum shoal_err files_get(struct call *call, struct slice *out)
