@@ -39,7 +39,8 @@ enum shoal_err tenant_index_ensure(struct call *call)
         err_clear(&call->why); /* The work says why. */
         return SHOAL_OK;
     }
-    if (!collection_hides_tenants(part) || part->shards_len == 0) {
+    const bool has_own_documents = collection_owner(part).len > 0 && part->embedder[0] != '\0';
+    if (!(collection_hides_tenants(part) || has_own_documents) || part->shards_len == 0) {
         return SHOAL_OK;
     }
     const uint64_t now_ns = clock_mono_ns(call->ctx.clock);
@@ -56,7 +57,7 @@ enum shoal_err tenant_index_ensure(struct call *call)
     struct errbuf why = { 0 };
     const enum shoal_err rc = ensure(call, part, now_ns, &why);
     if (rc != SHOAL_OK) {
-        log_info("no index of tenants, so users without one search more slowly",
+        log_info("no index of tenants, so their searches are slower",
                  LOG_STR("collection", part->name), LOG_ERR(rc, &why));
     }
     return SHOAL_OK;

@@ -1,6 +1,7 @@
-/* Tenant index: a user without a tenant reads only the points whose "tenant" is empty. Without an
- * index of that field, each of its searches and counts would read payloads. So its first request
- * makes one, and one request a minute looks whether it is still there.
+/* Tenant index: a tenant reads only the points whose "tenant" is its name, and a user without one
+ * those where it is empty. Without an index of that field, each search and count would read all
+ * payloads. So the first such request makes one, and one request a minute looks whether it is still
+ * there. In a collection of plain points, the index for tenants is left to the operator.
  *
  * Threads: any; blocks. */
 #ifndef SHOAL_RAG_SERVICE_TENANT_INDEX_H
