@@ -7,6 +7,7 @@
 #include "sync/template.h"
 
 #define BYTE_ORDER_MARK "\xEF\xBB\xBF"
+#define EXPIRY_FIELD "expires_at"
 
 struct row_reading {
     const struct shoal_mirror *what;
@@ -76,7 +77,7 @@ static bool is_in_text(const char *template, struct slice name)
 
 static bool is_metadata(const struct row_reading *r, struct slice name, struct json_value v)
 {
-    const char *const taken[] = { r->id, r->text, r->title, r->link, "readers" };
+    const char *const taken[] = { r->id, r->text, r->title, r->link, "readers", EXPIRY_FIELD };
     for (size_t i = 0; i < sizeof(taken) / sizeof(taken[0]); i++) {
         if (taken[i] != NULL && slice_is(name, taken[i])) {
             return false;
@@ -147,6 +148,8 @@ static enum shoal_err read_row(struct row_reading *r, struct slice line, struct 
     TRY(fill(r, &r->text, &out->text, why));
     TRY(fill(r, &r->title, &out->fields.title, why));
     TRY(fill(r, &r->link, &out->fields.source, why));
+    const char *expiry = if_there(r, EXPIRY_FIELD);
+    TRY(fill(r, &expiry, &out->fields.expires_at, why));
     if (out->id == NULL || out->text == NULL) {
         return err_set(why, SHOAL_EINVAL, "its %s is blank; leave the row out to delete it",
                        out->id == NULL ? "id" : "text");

@@ -123,7 +123,7 @@ class DocumentMirror(ABC):
             or the path of a folder or of a file of JSON Lines.
         :param id: the field with a row's id, or a template such as ``"faq/{key}"``. The default is
             the field "id". Likewise ``text``, ``title`` and ``link``. The other fields become
-            metadata, but for "readers".
+            metadata, but for "readers" and "expires_at".
         :param link: for a folder, a template with ``{path}`` or ``{stem}``.
         :param type: the media type of the rows' texts, such as ``text/markdown``.
         :param metadata: fields that all records get. Likewise ``readers``.
