@@ -336,14 +336,14 @@ static enum shoal_err call(struct sender *s, const struct send_text *const *text
 }
 
 /* Texts are left to the backlog if they have not been embedded in time. A strict store has short
- * requests, so a long text goes there at once. */
+ * requests, so a text that is longer than a whole batch goes there at once. */
 static enum shoal_err call_or_defer(struct sender *s, const struct send_text *const *texts,
                                     size_t len, struct errbuf *why)
 {
     const bool may_defer = s->to->wait_ms > 0 && !s->to->defers && len > 0;
     bool is_long = false;
     for (size_t i = 0; may_defer && s->to->is_strict && i < len; i++) {
-        is_long = is_long || texts[i]->text.len > SEND_BYTES_MAX;
+        is_long = is_long || texts[i]->text.len > max_u64(SEND_BYTES_MAX, s->grown_bytes);
     }
     const enum shoal_err rc = is_long ? SHOAL_ETIMEOUT : call(s, texts, len, false, why);
     return rc == SHOAL_ETIMEOUT && may_defer ? call(s, texts, len, true, why) : rc;

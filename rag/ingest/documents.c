@@ -120,6 +120,7 @@ static enum shoal_err list_outcomes(const struct documents_batch *b, struct docu
                                                          .truncated = d->chunks_truncated,
                                                          .tail_rows = d->tail_rows,
                                                          .file = d->kept_file };
+        out->pending += d->is_stored ? d->chunks_waiting : 0;
         for (size_t k = 0; k < d->chunks_len; k++) {
             out->pending += documents_is_pending(d, k);
         }

@@ -2,7 +2,9 @@
 
 #include "base/hash.h"
 #include "query/readers.h"
+#include "rag/backlog.h"
 #include "rag/ingest/documents_scan.h"
+#include "shard/filter/filter_term.h"
 
 /* --- the next facts --------------------------------------------------------------------------- */
 
@@ -118,14 +120,37 @@ void documents_hash(struct document_in *d)
 
 /* --- comparisons ------------------------------------------------------------------------------ */
 
-/* The default embedder may change, and then its vectors are of no use. */
-bool documents_has_part(const struct documents_batch *b, const struct document_in *d,
-                        const struct documents_head *first)
+enum shoal_err documents_count_waiting(struct documents_writer *w,
+                                       const struct documents_head *first, uint64_t *out,
+                                       struct errbuf *why)
 {
+    const struct collection *all = NULL;
+    const struct filter *waiting = NULL;
+    *out = 0;
+    if (w->has_no_backlog || (first != NULL && !first->was_deferred)) {
+        return SHOAL_OK;
+    }
+    TRY(backlog_filter(&w->scratch, &waiting));
+    if (first != NULL) {
+        TRY(filter_build(WHERE_ALL(WHERE_HAS_ID(first->points, first->points_len), WHERE(waiting)),
+                         &w->scratch, &waiting));
+    }
+    TRY(documents_unrestricted(w, &all, why));
+    return query_count(all, &w->ctx, waiting, out, why);
+}
+
+/* The default embedder may change, and then its vectors are of no use. */
+enum shoal_err documents_has_part(struct documents_writer *w, struct document_in *d,
+                                  const struct documents_head *first, bool *out, struct errbuf *why)
+{
+    const struct documents_batch *b = w->batch;
     const struct slice embedder = b->collection->embedder[0] != '\0' ? first->embedder
                                                                      : b->embedder;
-    return first->is_there && slice_is(first->part_hash, d->part_hash) &&
-           (!first->was_deferred || b->ticket.len > 0) && slice_equal(first->embedder, embedder);
+    *out = first->is_there && slice_is(first->part_hash, d->part_hash) &&
+           slice_equal(first->embedder, embedder);
+    TRY(*out ? documents_count_waiting(w, first, &d->chunks_waiting, why) : SHOAL_OK);
+    *out = *out && (d->chunks_waiting == 0 || b->ticket.len > 0);
+    return SHOAL_OK;
 }
 
 bool documents_has_record(const struct document_in *d, const struct document_facts *f,

@@ -32,10 +32,17 @@ uint64_t documents_facts_digest(const struct document_facts *f);
 /* Sets d->part_hash, of the chunks as they would be stored, and d->reading_hash, of what the head
  * says of their file. So a change of the chunking is a change. */
 void documents_hash(struct document_in *d);
-/* Returns whether the first point of a part says that it has the chunks of `d`, and has the vectors
- * that the batch promises. */
-bool documents_has_part(const struct documents_batch *b, const struct document_in *d,
-                        const struct documents_head *first);
+/* Counts the chunks that are still in the backlog: those of the part with this first point, or with
+ * NULL all of the owner's. Errors as query_count. */
+SHOAL_MUST_CHECK enum shoal_err documents_count_waiting(struct documents_writer *w,
+                                                        const struct documents_head *first,
+                                                        uint64_t *out, struct errbuf *why);
+/* Tells whether the part with this first point has the chunks of `d`, and the vectors that the
+ * batch promises. It sets d->chunks_waiting then. Errors as query_count. */
+SHOAL_MUST_CHECK enum shoal_err documents_has_part(struct documents_writer *w,
+                                                   struct document_in *d,
+                                                   const struct documents_head *first, bool *out,
+                                                   struct errbuf *why);
 /* Returns whether the head has these facts, and says of its file what `d` does. */
 bool documents_has_record(const struct document_in *d, const struct document_facts *f,
                           const struct documents_head *head);

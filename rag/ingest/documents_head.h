@@ -32,7 +32,7 @@
  *     "chunk_ids"  its points, the first among them
  *     "part_hash"  of its chunks (documents_facts.h)
  *     "embedder"   the collection's embedder when it was stored
- *     "deferred"   true: it was stored without some vectors
+ *     "deferred"   true: it was stored without some vectors, which may have come since
  *     "tables"     where its tables lie (documents_tables.h)
  *     "next"       [number, offset]: of the chunk, and in the text, with which the next part begins
  *

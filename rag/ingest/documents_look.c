@@ -87,8 +87,24 @@ static enum shoal_err look_at(struct documents_writer *w, struct document_in *d,
     TRY(documents_facts_next(w, d, d->former, &facts, why));
     documents_hash(d);
     documents_measure(d, &facts);
-    d->is_unchanged = is_alone && d->former->parts == 1 && documents_has_part(b, d, d->former) &&
-                      documents_has_record(d, &facts, d->former);
+    return is_alone && d->former->parts == 1 && documents_has_record(d, &facts, d->former)
+               ? documents_has_part(w, d, d->former, &d->is_unchanged, why)
+               : SHOAL_OK;
+}
+
+/* The backlog is usually done, and then one count answers for all documents that were deferred. */
+static enum shoal_err look_at_backlog(struct documents_writer *w, struct errbuf *why)
+{
+    const struct documents_in *in = &w->batch->in;
+    size_t deferred = 0;
+    for (const struct document_in *d = in->list; d < in->list + in->len; d++) {
+        deferred += d->former->was_deferred;
+    }
+    if (deferred > 1) {
+        uint64_t waiting = 0;
+        TRY(documents_count_waiting(w, NULL, &waiting, why));
+        w->has_no_backlog = waiting == 0;
+    }
     return SHOAL_OK;
 }
 
@@ -128,6 +144,7 @@ enum shoal_err documents_look(struct documents_batch *b, struct errbuf *why)
     SCOPED(documents_writer_release) struct documents_writer w;
     begin_reading(&w, b);
     TRY(documents_find_heads(b, why));
+    TRY(look_at_backlog(&w, why));
     for (struct document_in *d = b->in.list; d < b->in.list + b->in.len; d++) {
         TRY(documents_refuse(b, d, look_at(&w, d, why), why));
     }

@@ -32,7 +32,10 @@ static enum shoal_err refuse(const char *cause, struct errbuf *why)
 static struct point_id first_id(const struct documents_writer *w, const struct part_plan *p,
                                 struct slice revision)
 {
-    return documents_part_id(collection_owner(w->collection), &p->stored.head.id, revision);
+    const struct documents_head *head = &p->stored.head;
+    return revision.len > 0 && slice_equal(revision, head->own_revision)
+               ? head->id
+               : documents_part_id(collection_owner(w->collection), &head->id, revision);
 }
 
 static enum shoal_err fetch_first(struct documents_writer *w, const struct part_plan *p,
@@ -104,13 +107,13 @@ static enum shoal_err continue_upload(struct documents_writer *w, struct part_pl
     return before.is_there ? SHOAL_OK : refuse("an earlier part was deleted", why);
 }
 
-/* A part of the stored version can be kept only with the facts that it has. The first one never is,
- * since the commit replaces its first point. */
+/* A part of the stored version can be kept only with the facts that it has. A document in one piece
+ * does not tell where a further part would begin. */
 static bool may_keep(const struct part_plan *p, size_t part, struct slice revision)
 {
     const struct documents_head *head = &p->stored.head;
     const struct document_facts stored = documents_facts_of(head);
-    return part > 0 && head->is_there && revision.len > 0 &&
+    return head->parts > 1 && head->is_there && revision.len > 0 &&
            slice_equal(revision, documents_revision_of(head, part)) &&
            documents_facts_digest(&stored) == documents_facts_digest(&p->facts);
 }
@@ -125,8 +128,10 @@ static enum shoal_err try_revision(struct documents_writer *w, struct part_plan 
                                    struct slice revision, struct errbuf *why)
 {
     struct documents_head first;
+    bool has_part = false;
     TRY(fetch_first(w, p, revision, &first, why));
-    p->found = documents_has_part(w->batch, &p->d, &first) ? revision : p->found;
+    TRY(documents_has_part(w, &p->d, &first, &has_part, why));
+    p->found = has_part ? revision : p->found;
     return SHOAL_OK;
 }
 
@@ -307,7 +312,7 @@ static enum shoal_err check_parts(struct documents_writer *w, const struct part_
     return found.len == next.len ? SHOAL_OK : refuse("an earlier part was deleted", why);
 }
 
-/* Gives the staged first point what a head has besides. */
+/* Gives the first point, which is staged or kept, what a head has besides. */
 static enum shoal_err make_head(struct documents_writer *w, const struct part_plan *p,
                                 struct revision_list next, struct slice staged, uint64_t version,
                                 struct slice *out)
@@ -317,6 +322,7 @@ static enum shoal_err make_head(struct documents_writer *w, const struct part_pl
                                             version };
     struct buf text;
     struct json_writer members;
+    TRY(documents_without_record(staged, &w->scratch, &staged));
     json_begin_body(&members, &text, DOCUMENTS_PAYLOAD_MAX);
     documents_put_record(&members, w->batch, d, &p->facts, &record);
     JSON_ADD(&members, KV("chunks", d->first_chunk + d->chunks_len), KV("parts", next.len),
@@ -351,10 +357,12 @@ static enum shoal_err commit(struct documents_writer *w, struct part_plan *p,
         return SHOAL_EEXISTS;
     }
     TRY(documents_head_read(staged.records->payload, &w->scratch, &first));
+    uint64_t waiting = 0;
+    TRY(is_stored ? documents_count_waiting(w, head, &waiting, why) : SHOAL_OK);
     outcome->was_there = head->is_there;
     outcome->is_unchanged = is_stored && slice_equal(first.part_hash, head->part_hash) &&
                             slice_equal(first.embedder, head->embedder) &&
-                            (!head->was_deferred || w->batch->ticket.len > 0) &&
+                            (waiting == 0 || w->batch->ticket.len > 0) &&
                             documents_has_record(&p->d, &p->facts, head);
     if (outcome->is_unchanged) {
         outcome->version = head->record_version;
@@ -368,7 +376,9 @@ static enum shoal_err commit(struct documents_writer *w, struct part_plan *p,
         c.points.vectors[0] = *staged.records->vectors;
     }
     documents_upsert_add(&c.points, head->id, payload);
-    documents_upsert_add(&c.points, staged_id, SLICE_LIT(BLANK_PAYLOAD));
+    if (point_id_compare(&staged_id, &head->id) != 0) {
+        documents_upsert_add(&c.points, staged_id, SLICE_LIT(BLANK_PAYLOAD));
+    }
     return documents_commit(w, &p->stored, &c, why);
 }
 

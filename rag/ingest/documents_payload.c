@@ -85,6 +85,49 @@ void documents_put_record(struct json_writer *w, const struct documents_batch *b
              KV_IF(d->has_if_version || record->first->has_if_version, KV("request", request)));
 }
 
+/* The members that one version of a document may have and the next may lack, with the same facts.
+ */
+static bool is_of_one_version(struct slice name)
+{
+    static const char *const names[] = { "pages",
+                                         "reader",
+                                         "modified",
+                                         "file_follows",
+                                         "warnings",
+                                         "type",
+                                         "chunk_words",
+                                         "original",
+                                         "request",
+                                         "file",
+                                         DOCUMENT_GIVEN_FIELDS,
+                                         DOCUMENT_FILE_METADATA };
+    for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
+        if (slice_is(name, names[i])) {
+            return true;
+        }
+    }
+    return false;
+}
+
+enum shoal_err documents_without_record(struct slice head, struct arena *arena, struct slice *out)
+{
+    SCOPED(json_free) struct json_doc *doc = NULL;
+    struct buf text;
+    struct json_writer w;
+    struct json_value v;
+    struct slice name;
+    TRY(payload_parse(head, &doc));
+    json_begin_body(&w, &text, DOCUMENTS_PAYLOAD_MAX);
+    for (struct json_iter it = json_iter(json_root(doc)); json_next(&it, &name, &v);) {
+        if (!is_of_one_version(name)) {
+            json_key_slice(&w, name);
+            json_put_value(&w, v);
+        }
+    }
+    json_end_object(&w);
+    return buf_keep(&text, arena, out);
+}
+
 /* --- chunks ----------------------------------------------------------------------------------- */
 
 /* Writes what the first point of a part says of the others. */

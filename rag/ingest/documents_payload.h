@@ -30,6 +30,9 @@ SHOAL_MUST_CHECK enum shoal_err documents_payload(const struct documents_batch *
 void documents_put_record(struct json_writer *w, const struct documents_batch *b,
                           const struct document_in *d, const struct document_facts *facts,
                           const struct document_record *record);
+/* Takes from a head what documents_put_record may not overwrite. SHOAL_ENOMEM. */
+SHOAL_MUST_CHECK enum shoal_err documents_without_record(struct slice head, struct arena *arena,
+                                                         struct slice *out);
 /* Makes the members that give these facts to chunks which have others. SHOAL_ENOMEM. */
 SHOAL_MUST_CHECK enum shoal_err documents_facts_patch(const struct document_facts *facts,
                                                       struct arena *arena, struct slice *out);

@@ -93,6 +93,7 @@ struct document_in {
     uint64_t *digests;           /* of the chunks (documents_reuse.h); NULL: they have none */
     size_t chunks_len;
     size_t chunks_truncated; /* The embedder has cut so many. */
+    uint64_t chunks_waiting; /* If they are stored already: so many are in the backlog. */
     uint64_t tail_rows;      /* of large tables (text/chunk/condense.h) */
     size_t text_len;         /* of the plain text that the chunks lie in */
     struct slice key;        /* see documents_head.h */

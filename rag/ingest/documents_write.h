@@ -25,6 +25,7 @@ struct documents_writer {
     struct arena scratch;                /* of one try */
     uint8_t op_id[OP_ID_LEN];            /* a repeated request has the same */
     bool is_upgraded;                    /* All processes hide points and share metadata. */
+    bool has_no_backlog;                 /* That was so after its heads had been read. */
     uint64_t refused_guards;             /* hash of the guards that failed last */
     unsigned refusals;                   /* of those same guards */
     const struct collection *unrestricted; /* see documents_unrestricted; NULL: not made yet */

@@ -13,6 +13,7 @@ from typing import Any
 import pytest
 import test_metadata
 from followed import Followed, fill
+from provider import whole
 from shoald import BIN, scaled, until
 from test_access import OPERATOR
 from test_metadata import KEY, Rig
@@ -71,6 +72,55 @@ def test_a_mirror_changes_only_what_differs_in_its_set(rig: Rig) -> None:
             docs.mirror("s", bad)
     assert set(listed(docs)) == set(now)
     assert counts(docs.mirror("s", [], allow_empty=True)) == (0, 0, 0, 2)
+
+
+@pytest.mark.parametrize("paragraphs", [3, 2200])
+def test_what_the_backlog_has_embedded_is_unchanged(rig: Rig, paragraphs: int) -> None:
+    docs = rig.new()
+    book = "\n\n".join(f"{n} " + "tide " * 100 + "ends." for n in range(paragraphs))
+    records = [*rows(1, 2), {"id": "book", "text": book}]
+    docs.mirror("s", records, defer=True)
+    until(lambda: docs._call("GET", "/backlog")["pending"] == 0, [rig.server])
+    versions = {d.id: d.version for d in docs.documents()}
+    assert counts(docs.mirror("s", records)) == (0, 0, 3, 0)
+    assert counts(docs.mirror("s", rows(1))) == (0, 0, 1, 2)
+    assert listed(docs)["1"].version == versions["1"]
+
+
+def test_what_still_waits_is_counted_or_embedded(rig: Rig) -> None:
+    docs = rig.new()
+
+    def put(**how: bool) -> tuple[set[str], int]:
+        done = docs._call("PUT", "/documents", {"documents": rows("a", "b"), **how})
+        return {d["status"] for d in done["documents"]}, done.get("pending", 0)
+
+    rig.model.plan("embeddings", *[whole(400, {"error": {"message": "not now"}})] * 1000)
+    assert put(defer=True) == ({"added"}, 2)
+    assert put(defer=True) == ({"unchanged"}, 2)
+    rig.model.plan("embeddings")
+    assert put()[1] == 0
+    assert docs._call("GET", "/backlog")["pending"] == 0
+
+
+def test_a_row_expires(rig: Rig) -> None:
+    docs = rig.new()
+    soon, past = (datetime.datetime(year, 1, 2, tzinfo=datetime.UTC) for year in (2999, 2001))
+    records = [{**row, "expires_at": at} for row, at in zip(rows(1, 2), (soon, None), strict=True)]
+    docs.mirror("s", records)
+    assert {i: (bool(d.expires_at), d.metadata or {}) for i, d in listed(docs).items()} == {
+        "1": (True, {}), "2": (False, {})}
+    assert counts(docs.mirror("s", records)) == (0, 0, 2, 0)
+    records[0]["expires_at"] = past
+    docs.mirror("s", records)
+    assert set(listed(docs)) == {"2"}
+
+
+def test_a_tenants_first_read_indexes_the_tenants(rig: Rig) -> None:
+    docs = rig.new()
+    eve = rig.tenant("eve", docs)
+    eve.mirror("s", rows(1))
+    assert eve.count() == 1
+    assert "tenant" in docs.info()["payload_schema"]
 
 
 def test_a_set_belongs_to_its_tenant(rig: Rig) -> None:

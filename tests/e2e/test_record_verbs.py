@@ -191,9 +191,9 @@ def test_an_update_keeps_what_it_does_not_name(rig: Rig, docs: Any) -> None:
     version = docs.update("a", MARKUP, metadata={"b": None, "c": 3})
     assert facts() == (MARKUP, "T", "s:1", {"a": 1, "c": 3}, *rest)
     assert docs.search("blanks")[0].section == "Fees"
-    embedded = rig.embedded()
+    asked = len(rig.model.sent("embeddings"))  # The backlogs of other collections may be at work.
     assert docs.update("a", source="s:2", metadata={"a": None}) > version
-    assert rig.embedded() == embedded
+    assert "blanks" not in str(rig.model.sent("embeddings")[asked:])
     docs.update("a", title="New")
     assert facts() == (MARKUP, "New", "s:2", {"c": 3}, *rest)
     docs.update("a", readers="everybody", expires_at="never")

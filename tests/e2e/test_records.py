@@ -140,6 +140,22 @@ def test_only_changed_parts_are_written_again(docs):
     assert docs.stored_points() == 9
 
 
+def test_an_unchanged_first_part_is_neither_staged_nor_left_with_old_facts(docs):
+    def upload(word, **last):
+        docs.upload("one", "otter", last=False)
+        assert docs.stored_points() <= len(docs.points()) + 1  # its draft
+        return docs.put(part=1, text=paragraphs(word), hash="one", last=True, **last)
+
+    docs.upload("one", "otter", "heron")
+    kept = {p["id"] for p in docs.points() if "otter" in p["payload"]["text"]}
+    assert upload("heron")["status"] == "unchanged"
+    assert upload("stoat", warnings=["A page is torn."])["status"] == "replaced"
+    assert docs.words() == {"otter", "stoat"} and docs.info()["warnings"]
+    assert upload("adder")["status"] == "replaced"
+    assert docs.words() == {"otter", "adder"} and not docs.info().get("warnings")
+    assert kept < {p["id"] for p in docs.points()} and docs.stored_points() == 6
+
+
 def test_the_later_upload_wins(docs):
     docs.upload("one", "otter", "heron", last=False)
     docs.upload("two", "stoat", last=False)
