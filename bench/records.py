@@ -1,15 +1,15 @@
 """What documents cost as records, with a mock embedder.
 
-    records.py mirror [--bin build/bin]
-    records.py search [--bin build/bin] [--tenants 2000] [--memories 50000]
+    records.py mirror [--bin build/bin] [--texts FILE..]
+    records.py search [--bin build/bin] [--tenants 2000] [--memories 50000] [--index]
 
 `mirror` counts the bytes that the server writes (/proc/PID/io) to mirror 3,000 rows with 1.2 MB of
 text: at first, when none has changed, and after 30 edits and 30 deletions. If LanceDB is installed,
-its merge_insert does the same, without any index.
+its merge_insert does the same, without any index. With `--texts`, each of those files is a row.
 
-`search` measures the server's CPU time for a tenant's hybrid search among its memories, with a
-tenant index and without the reranker. It uses only HTTP, so `--bin` may name the programs of
-another release.
+`search` measures the server's CPU time for a tenant's hybrid search among its memories, without
+the reranker. `--index` creates a tenant index first. It uses only HTTP, so `--bin` may name the
+programs of another release.
 """
 
 import argparse
@@ -71,6 +71,11 @@ def send(server: Server, key: str, method: str, path: str, body: object = None) 
         return json.load(reply)["result"]
 
 
+def await_indexes(server: Server, collection: str) -> None:
+    while send(server, KEY, "GET", f"/collections/{collection}")["status"] != "green":
+        time.sleep(0.2)
+
+
 def written(pid: int) -> int:
     counts = dict(line.split(": ") for line in Path(f"/proc/{pid}/io").read_text().splitlines())
     return int(counts["write_bytes"])
@@ -86,10 +91,12 @@ def written_at_rest(pid: int, wait_s: float) -> int:
     return last
 
 
-def make_steps() -> dict[str, Rows]:
+def make_steps(files: list[Path]) -> dict[str, Rows]:
+    texts = [f.read_text(errors="replace") for f in files] or [sentence(57) for _ in range(ROWS)]
+    say(f"{len(texts)} rows with {sum(len(text.encode()) for text in texts) / 1e6:.1f} MB of text")
     rows: Rows = [
-        {"id": f"row-{i}", "title": f"Ticket {i}", "text": sentence(57), "state": "open"}
-        for i in range(ROWS)
+        {"id": f"row-{i}", "title": f"Ticket {i}", "text": text, "state": "open"}
+        for i, text in enumerate(texts)
     ]
     edited = [{**row, "text": sentence(57)} for row in rows[:CHANGES]]
     return {
@@ -136,30 +143,35 @@ def measure_lancedb(steps: dict[str, Rows]) -> None:
         measure("LanceDB", os.getpid(), 0, steps, functools.partial(merge, table))
 
 
-def measure_mirror(programs: Path) -> None:
+def measure_mirror(programs: Path, files: list[Path]) -> None:
     os.environ["SHOAL_LIBRARY"] = str(programs.parent / "lib/libshoal-embedded.so")
     shoal = importlib.import_module("shoal")
-    steps = make_steps()
+    steps = make_steps(files)
     with serve(programs, "--api-key", KEY) as server:
         tickets = shoal.open(server.http, api_key=KEY)["tickets"]
-        mirror = functools.partial(tickets.mirror, "rows", link="https://desk.example.org/{id}")
+
+        def mirror(rows: Rows) -> object:
+            counts = tickets.mirror("rows", rows, link="https://desk.example.org/{id}")
+            await_indexes(server, "tickets")
+            return counts
+
         measure("Shoal", server.process.pid, FLUSH_S, steps, mirror)
     measure_lancedb(steps)
 
 
-def measure_search(programs: Path, tenants: int, memories: int) -> None:
+def measure_search(programs: Path, tenants: int, memories: int, has_index: bool) -> None:
     path = "/v1/collections/memories"
     with serve(programs, "--api-key", KEY) as server:
         send(server, KEY, "PUT", path, {})
-        schema = {"type": "keyword", "is_tenant": True}
-        index = {"field_name": "tenant", "field_schema": schema}
-        send(server, KEY, "PUT", "/collections/memories/index?wait=true", index)
+        if has_index:
+            schema = {"type": "keyword", "is_tenant": True}
+            index = {"field_name": "tenant", "field_schema": schema}
+            send(server, KEY, "PUT", "/collections/memories/index?wait=true", index)
         keys = [f"shoal_for:tenant=user{i}:{KEY}" for i in range(tenants)]
         for key in keys:
             own = [{"id": f"m{i}", "text": sentence(12)} for i in range(memories // tenants)]
             send(server, key, "PUT", f"{path}/documents", {"documents": own})
-        while send(server, KEY, "GET", "/collections/memories")["status"] != "green":
-            time.sleep(0.2)
+        await_indexes(server, "memories")
         times_ms = []
         for _ in range(1 + ROUNDS):  # The first round warms the caches.
             begin_s = server.cpu_s()
@@ -179,13 +191,15 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("part", choices=["mirror", "search"])
     parser.add_argument("--bin", type=Path, default=ROOT / "build/bin")
+    parser.add_argument("--texts", type=Path, nargs="+", default=[])
     parser.add_argument("--tenants", type=int, default=2000)
     parser.add_argument("--memories", type=int, default=50000)
+    parser.add_argument("--index", action="store_true")
     args = parser.parse_args()
     if args.part == "mirror":
-        measure_mirror(args.bin.resolve())
+        measure_mirror(args.bin.resolve(), args.texts)
     else:
-        measure_search(args.bin.resolve(), args.tenants, args.memories)
+        measure_search(args.bin.resolve(), args.tenants, args.memories, args.index)
 
 
 if __name__ == "__main__":
