@@ -21,6 +21,8 @@
 #define COMMAND_CALLS 2
 #define SERVER_CALLS 8
 #define CALLS_MAX 128
+/* A shorter wait is not held against a converter, unless its own `timeout` has ended it. */
+#define SILENCE_S 20U
 
 /* --- the option ------------------------------------------------------------------------------- */
 
@@ -179,11 +181,15 @@ static enum shoal_err call_guarded(const struct converter_job *job, const char *
     const uint64_t now_ns = clock_mono_ns(ctx->clock);
     const uint64_t left_ns = ctx->deadline_ns > now_ns ? ctx->deadline_ns - now_ns : 0;
     TRY(dependency_enter(&guard, ctx->flow, ctx->clock, now_ns + (left_ns / 2), why));
+    const uint64_t silence_s = job->converter->timeout_s < SILENCE_S ? job->converter->timeout_s
+                                                                     : SILENCE_S;
+    const uint64_t silent_ns = clock_mono_ns(ctx->clock) + (silence_s * NS_PER_S);
     const enum shoal_err rc = job->all->is_stopping ? SHOAL_ECANCELED
                                                     : converter__call(job, name, out, type, why);
     if (rc == SHOAL_OK) {
         dependency_report(&guard, DEPENDENCY_WORKED, NULL);
-    } else if (job->all->is_stopping || rc == SHOAL_ENOMEM) {
+    } else if (job->all->is_stopping || rc == SHOAL_ENOMEM ||
+               (rc == SHOAL_ETIMEOUT && clock_mono_ns(ctx->clock) < silent_ns)) {
         dependency_report(&guard, DEPENDENCY_INCONCLUSIVE, NULL);
     } else {
         dependency_report(&guard, DEPENDENCY_FAILED, err_why(why, rc));

@@ -178,6 +178,12 @@ def test_the_last_outcome_is_a_problem_and_a_metric(rig: Rig, what: str, subject
                      rig.ok("GET", "/metrics"))
 
 
+def test_an_impatient_client_makes_no_problem(rig: Rig) -> None:
+    with rig.held("converter"):
+        rig.server.call("PUT", "/v1/collections/c/files/single?timeout=1", b"A", headers=acting())
+    assert "converter_failing" not in rig.problems()
+
+
 def test_missed_files_are_converted_after_a_restart_and_keep_their_facts(rig: Rig) -> None:
     facts = {"title": "Pay", "metadata": {"year": 2026}, "source": "https://example.org/pay",
              "readers": ["user:ada"], "set": "wages", "hash": "own"}
@@ -270,6 +276,23 @@ def test_a_file_in_parts_is_tried_again(rig: Rig) -> None:
     rig.make_due("long.txt")
     until(lambda: not rig.pending(), [rig.server])
     assert rig.text("long.txt").startswith("Converted: ")
+
+
+def test_a_file_under_a_shard_key_is_tried_again(rig: Rig) -> None:
+    rig.ok("DELETE", "/collections/c")
+    rig.ok("PUT", "", {"embedder": "word-embed", "sharding_method": "custom"})
+    for key in "north", "south":
+        rig.ok("PUT", "/collections/c/shards", {"shard_key": key})
+    document = {"id": "a.txt", "data": base64.b64encode(b"Quay").decode()}
+    with rig.broken("converter"):
+        rig.ok("PUT", "documents", {"documents": [document], "shard_key": "south"})
+        rig.server.stop()
+    rig.server.start()
+    until(lambda: rig.server.call("POST", "/collections/c/points/scroll", {"shard_key": "north"},
+                                  headers=acting())[0] == 200 and not rig.pending(), [rig.server])
+    for key, texts in ("north", []), ("south", ["Converted: Quay"]):
+        found = rig.ok("POST", "/collections/c/points/scroll", {"shard_key": key})["points"]
+        assert [p["payload"]["text"] for p in found] == texts
 
 
 def test_retries_end_after_a_week_and_begin_again_with_the_file(rig: Rig) -> None:
