@@ -82,19 +82,19 @@ bool glob_leads_into(struct slice pattern, struct slice folder, bool ignores_cas
     return matches && pattern.len > 0;
 }
 
-/* The last pattern that matches decides. */
-static bool selects_entry(struct slice lines, struct slice path, bool is_folder)
+enum glob_verdict glob_verdict(struct slice lines, struct slice path, bool is_folder,
+                               bool ignores_case)
 {
-    bool is_selected = false;
+    enum glob_verdict verdict = GLOB_UNMATCHED;
     for (struct text_lines l = lines_of(lines);
          lines_next(&l) && work_spend((1 + (l.line.len / 8)) * path.len);) {
         const struct slice pattern = glob_of_line(l.line);
         const bool is_negated = line_begins(pattern, "!");
-        if (glob_matches(line_from(pattern, is_negated), path, is_folder, true)) {
-            is_selected = !is_negated;
+        if (glob_matches(line_from(pattern, is_negated), path, is_folder, ignores_case)) {
+            verdict = is_negated ? GLOB_NEGATED : GLOB_MATCHED;
         }
     }
-    return is_selected;
+    return verdict;
 }
 
 bool glob_selects(struct slice lines, struct slice path)
@@ -102,7 +102,7 @@ bool glob_selects(struct slice lines, struct slice path)
     path = line_from(path, line_begins(path, "/"));
     for (size_t len = 1; len <= path.len && path.len <= PATH_MAX; len++) {
         if ((len == path.len || path.data[len] == '/') &&
-            selects_entry(lines, slice_make(path.data, len), len < path.len)) {
+            glob_verdict(lines, slice_make(path.data, len), len < path.len, true) == GLOB_MATCHED) {
             return true;
         }
     }
