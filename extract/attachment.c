@@ -1,6 +1,7 @@
 #include "extract/attachment.h"
 
 #include "extract/kind.h"
+#include "text/secret.h"
 
 #include <string.h>
 
@@ -11,7 +12,11 @@ enum shoal_err attachment__write(struct markup *out, const char *name, const cha
 {
     struct errbuf why = { .code = SHOAL_OK };
     enum shoal_err rc;
-    if (markup_inner_begin(out, name)) {
+    const char *secret = secret_is_on_path(slice_from_str(name)) ? "secrets, as its name says"
+                                                                 : secret_in_bytes(bytes);
+    if (secret != NULL) {
+        rc = err_set(&why, SHOAL_EUNSUPPORTED, "it holds %s", secret);
+    } else if (markup_inner_begin(out, name)) {
         rc = kind_convert(bytes, type, out, &why);
         markup_inner_end(out);
     } else {

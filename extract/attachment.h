@@ -11,6 +11,7 @@
 #include <stddef.h>
 
 /* Converts the file as its own kind, under a heading with its name. `name` and `type` may be NULL.
+ * One of secrets (text/secret.h) is left out.
  * Returns why it was not read, which has been warned of and does not end the outer document. */
 enum shoal_err attachment__write(struct markup *out, const char *name, const char *type,
                                  struct slice bytes);

@@ -9,6 +9,8 @@
 #include "extract/kind.h"
 #include "extract/leftover.h"
 #include "extract/zip.h"
+#include "extract/zip_ignore.h"
+#include "text/secret.h"
 
 #define FILE_BYTES_MAX (256u << 20)
 #define NAME_BYTES_MAX 8192
@@ -64,7 +66,8 @@ static enum shoal_err write_file(struct zip *zip, const struct slack_export *sla
 }
 
 static enum shoal_err write_files(struct zip *zip, const struct slack_export *slack,
-                                  struct markup *out, struct errbuf *why)
+                                  const struct zip_ignore *ignore, struct markup *out,
+                                  struct errbuf *why)
 {
     struct buf name;
     size_t read = 0;
@@ -75,15 +78,21 @@ static enum shoal_err write_files(struct zip *zip, const struct slack_export *sl
     for (size_t i = 0; zip__name(zip, i) != NULL && markup_is_wanted(out); i++) {
         struct errbuf reason = { .code = SHOAL_OK };
         if (is_left_out(zip__name(zip, i))) {
+            if (secret_is_on_path(slice_from_str(zip__name(zip, i)))) {
+                markup_warn(out, "hidden files of secrets in it are left out");
+            }
             continue;
         }
         if (leftover_has_name(basename(zip__name(zip, i)))) {
             markup_warn(out, "editors' copies and system files in it are left out");
             continue;
         }
-        rc = decode_name(zip__name(zip, i), &name) == NULL
-                 ? SHOAL_ENOMEM
-                 : write_file(zip, slack, i, name.data, out, &reason);
+        const char *path = decode_name(zip__name(zip, i), &name);
+        if (path != NULL && zip_ignore__matches(ignore, zip__name(zip, i), path)) {
+            markup_warn(out, "what a .shoalignore or .gitignore in it names is left out");
+            continue;
+        }
+        rc = path == NULL ? SHOAL_ENOMEM : write_file(zip, slack, i, path, out, &reason);
         read += rc == SHOAL_OK;
         is_locked = is_locked || rc == SHOAL_EDENIED;
         if (reason.code == SHOAL_EUNSUPPORTED) {
@@ -123,7 +132,10 @@ enum shoal_err kind__zip(struct slice bytes, struct markup *out, struct errbuf *
         struct slack_export slack;
         slack__init(&slack, zip);
         markup_fail(out, slack.users.failed);
-        rc = write_files(zip, &slack, out, why);
+        struct zip_ignore ignore;
+        rc = zip_ignore__init(&ignore, zip, out);
+        rc = rc == SHOAL_OK ? write_files(zip, &slack, &ignore, out, why) : rc;
+        zip_ignore__release(&ignore);
         slack__release(&slack);
     }
     zip__close(zip);
