@@ -341,12 +341,12 @@ struct shoal_labels {
 struct shoal_ingest {
     const char *const *paths; /* files and folders; also FIFOs */
     size_t paths_len;
-    bool sync;             /* removes documents whose files are gone from the folders in `paths` */
+    bool sync;             /* removes documents whose files are gone from a folder, or left out */
     const char *shard_key; /* digits mean a number; NULL: none. Made when it is not there */
     uint32_t shards;       /* of the collection, if it is made; 0: 1 */
     uint32_t flags;        /* enum shoal_ingest_flag, or-ed */
     /* Patterns for what lies in the folders, as lines of a .gitignore; NULL: none. */
-    const char *include; /* only what matches is stored, even if an ignore file names it */
+    const char *include; /* only what matches is stored, even if a .gitignore names it */
     const char *exclude; /* what matches is left out */
     /* All files get them, also those that have not changed. The other fields of their metadata
      * stay. */
@@ -368,7 +368,7 @@ enum shoal_ingest_kind {
     SHOAL_INGEST_PROGRESS = 0,
     SHOAL_INGEST_FAILED,   /* `path` is not stored, and `text` says why */
     SHOAL_INGEST_LEFT_OUT, /* the same of a file that only lay in a folder */
-    SHOAL_INGEST_GONE,     /* `path` is the id of a document whose file is gone */
+    SHOAL_INGEST_GONE,     /* `path` is the id of a document whose file is gone or left out */
     SHOAL_INGEST_NOTE      /* anything else worth knowing; `path` may be NULL. A `text` that begins
  with "warning: " tells what was not read of the file */
 };

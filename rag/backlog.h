@@ -47,6 +47,10 @@ struct backlog {
     uint64_t asked, served;
     /* The backlog of a source on demand rests until this says yes of its record. NULL says no. */
     bool (*is_source_open)(void *sources, const char *key);
+    /* Waits a moment until the source has removed what it must not send to a provider. It is called
+     * without the mutex, while `awaits_source` is set. NULL says no. */
+    bool (*await_removals)(void *sources, const struct catalog_record *source);
+    bool awaits_source;
     void *sources;
     struct backlog_report {
         uint64_t owner; /* a hash of the collection's name and the owner */

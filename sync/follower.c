@@ -288,7 +288,7 @@ bool follower_lacks_path(struct follower *f, struct slice path)
 static bool is_current(const struct follower *f, uint64_t turn)
 {
     return f->turn_done >= turn && !follower__is_behind(f, turn) &&
-           !has_queued(f, QUEUE_RENAMED, turn) && !has_queued(f, QUEUE_GONE, turn);
+           !has_queued(f, QUEUE_LEAVING, turn) && !has_queued(f, QUEUE_GONE, turn);
 }
 
 /* A turn begins before it takes the events and the states of the roots, so those are read first. */
@@ -358,6 +358,19 @@ enum shoal_err follower_catch_up(struct follower *f, enum follower_stage stage,
     }
     mutex_unlock(&f->mutex);
     return f->is_stopped ? err_set(why, SHOAL_ECANCELED, "the files are no longer followed") : rc;
+}
+
+bool follower_await_removals(struct follower *f, uint64_t deadline_ns)
+{
+    bool has_loaded = false;
+    mutex_lock(&f->mutex);
+    do { /* A store that refuses the urgent work must not hold up everything else. */
+        has_loaded = !f->wants_load && f->turn_done >= f->load_turn &&
+                     (is_current(f, f->load_turn) || work_problem(f, QUEUE_URGENT) != NULL);
+    } while (!has_loaded && !f->is_stopped && cond_wait_until(&f->changed, &f->mutex, deadline_ns));
+    mutex_unlock(&f->mutex);
+    return has_loaded && (!f->is_watching ||
+                          follower_catch_up(f, FOLLOWER_REMOVALS, deadline_ns, NULL) == SHOAL_OK);
 }
 
 bool follower_lacks_events(struct follower *f)

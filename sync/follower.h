@@ -116,6 +116,10 @@ void follower_free(struct follower *f);
  *     SHOAL_ECANCELED     the follower is stopped */
 SHOAL_MUST_CHECK enum shoal_err follower_catch_up(struct follower *f, enum follower_stage stage,
                                                   uint64_t deadline_ns, struct errbuf *why);
+/* Waits until no document is stored that the files are known to forbid: deleted and ignored ones
+ * are gone, and those of an earlier run have been searched for secrets. It starts no look at a
+ * folder without events. False: the deadline has passed. */
+bool follower_await_removals(struct follower *f, uint64_t deadline_ns);
 /* Tells whether FOLLOWER_CURRENT holds already. It looks at the roots, and waits for no thread. */
 bool follower_is_current(struct follower *f);
 /* Tells whether a look has shown that some folder raises no events. */

@@ -120,7 +120,13 @@ struct tree_entry *follower__mark_file(struct follower_look *l, const char *id, 
             e->stamp.outcome = STAMP_TEXT;
         }
         e->modified_s = modified_s;
-        take_version(l->follower, e, version, bytes);
+        const bool is_spelt = strcmp(l->id, l->root->name) != 0 &&
+                              selection_last_is_named(l->selection);
+        e->is_named = is_spelt || strcmp(id, e->root->name) == 0;
+        /* With another version the file is examined anew when its line comes or goes. */
+        take_version(l->follower, e, version + is_spelt, bytes);
+        tree_set_left_out(&l->follower->tree, e,
+                          e->stamp.outcome == STAMP_SECRET ? BY_SECRET : BY_NO_RULE);
     }
     return e;
 }
@@ -205,7 +211,7 @@ void follower__lose(struct follower *f, struct tree_entry *e)
     if (e->job != NULL) {
         e->job->file->is_withdrawn = true;
     }
-    if (e->queue != QUEUE_RENAMED && e->queue != QUEUE_GONE) {
+    if (e->queue != QUEUE_LEAVING && e->queue != QUEUE_GONE) {
         e->turn = f->turn_done + 1;
         tree_enqueue(&f->tree, e, e->has_document || e->job != NULL ? QUEUE_GONE : QUEUE_NONE);
     }

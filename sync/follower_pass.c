@@ -27,6 +27,7 @@
 /* Each request scans the collection's documents, so it asks about many files. */
 #define FILES_PER_REQUEST 5000
 #define FILTER_BYTES_MAX (64U << 20)
+#define STILL_STORED(state) "the file is " state ", and is still stored"
 
 /* --- which file a document belongs to --------------------------------------------------------- */
 
@@ -48,10 +49,36 @@ static bool is_missing(const struct tree_entry *e)
     return lstat(path, &st) != 0 && (errno == ENOENT || errno == ENOTDIR);
 }
 
-/* A file that is only left out keeps its document. */
 static bool is_gone(const struct tree_entry *e)
 {
     return !e->is_file && (e->is_double || is_missing(e));
+}
+
+/* Tells whether the entry lies in a folder of the ingest that the look has listed. */
+static bool is_listed(const struct tree_entry *e)
+{
+    const struct tree_entry *listed = e->parent;
+    while (listed != NULL && listed->identity == 0) {
+        listed = listed->parent;
+    }
+    return listed != NULL && e->id[0] != '/';
+}
+
+static bool is_in_failed_folder(const struct tree_entry *e)
+{
+    while (e != NULL && !e->is_unlisted) {
+        e = e->parent;
+    }
+    return e != NULL;
+}
+
+/* The file is there, and none of the paths has taken it. */
+static bool is_left_out(const struct tree_entry *e)
+{
+    const struct tree_entry *file = e->id[0] != '/' && strstr(e->id, "//") != NULL
+                                        ? e->parent->parent
+                                        : e;
+    return !file->is_file && is_listed(e) && !is_in_failed_folder(e) && !is_missing(e);
 }
 
 /* The first releases stored no `source`, and ids that begin with the folder as it was given. */
@@ -387,6 +414,10 @@ static enum shoal_err queue_found(struct follower *f)
     qsort((void *)list, len, sizeof(*list), compare_entries);
     for (size_t i = 0; i < len; i++) {
         e = list[i];
+        if (e->stamp.outcome == STAMP_SECRET) {
+            tree_enqueue(&f->tree, e, follower__need(f, e));
+            continue;
+        }
         const bool is_due = follower__need(f, e) != QUEUE_NONE;
         f->sums.unchanged += !is_due;
         f->sums.outdated += e->has_document && e->is_outdated && e->has_better_reader &&
@@ -402,33 +433,34 @@ static enum shoal_err queue_found(struct follower *f)
     return SHOAL_OK;
 }
 
-/* Takes out of the queue what is only left out, or lies in a folder that has failed. */
-static void spare_present(struct follower *f)
+/* Takes out of the queue what is there, or lies in a folder that has failed. */
+static void spare_present(struct follower *f, bool but_left_out)
 {
     for (struct tree_entry *e = tree_first(&f->tree, QUEUE_GONE), *next; e != NULL; e = next) {
-        const struct tree_entry *above = e->parent;
-        while (above != NULL && !above->is_unlisted) {
-            above = above->parent;
-        }
         next = TAILQ_NEXT(e, queued);
-        if (above != NULL || !is_gone(e)) {
+        if ((is_in_failed_folder(e->parent) || !is_gone(e)) && !(but_left_out && is_left_out(e))) {
             tree_enqueue(&f->tree, e, QUEUE_NONE);
         }
     }
 }
 
-static enum shoal_err store_found(struct follower *f, struct errbuf *why)
+static void examine_found(struct follower *f)
 {
     struct tree_entry *e = tree_first(&f->tree, QUEUE_FOUND);
     for (; e != NULL && !f->is_stopped; e = TAILQ_NEXT(e, queued)) {
-        e->stamp.hash = follower__hash(f, e);
+        follower__examine(f, e);
     }
+}
+
+static enum shoal_err store_found(struct follower *f, struct errbuf *why)
+{
+    examine_found(f);
     enum shoal_err rc = f->is_stopped ? SHOAL_ECANCELED : ask_about_queue(f, QUEUE_FOUND, why);
-    e = tree_first(&f->tree, QUEUE_FOUND);
+    struct tree_entry *e = tree_first(&f->tree, QUEUE_FOUND);
     for (; e != NULL && rc == SHOAL_OK; e = TAILQ_NEXT(e, queued)) {
         rc = choose_id(f, e);
     }
-    spare_present(f);
+    spare_present(f, false);
     rc = rc == SHOAL_OK ? follower__find_moves(f) : rc;
     rc = rc == SHOAL_OK ? set_readers(f, why) : rc;
     rc = rc == SHOAL_OK ? queue_found(f) : rc;
@@ -442,11 +474,7 @@ static enum shoal_err store_found(struct follower *f, struct errbuf *why)
 static bool is_removable(const struct follower *f, const struct tree_entry *e)
 {
     char path[PATH_MAX];
-    const struct tree_entry *listed = e->parent;
-    while (listed != NULL && listed->identity == 0) {
-        listed = listed->parent;
-    }
-    if (!f->config.pass->sync || listed == NULL || e->id[0] == '/') {
+    if (!f->config.pass->sync || !is_listed(e)) {
         return false;
     }
     path_of(e, path);
@@ -457,18 +485,18 @@ static bool is_removable(const struct follower *f, const struct tree_entry *e)
 }
 
 /* Names the documents that stay, and forgets them. */
-static void name_kept(struct follower *f)
+static void name_kept(struct follower *f, const char *text)
 {
     struct tree_entry *e = tree_first(&f->tree, QUEUE_GONE);
     for (; e != NULL; e = TAILQ_NEXT(e, queued)) {
         /* A double stays until the file has its other document. */
-        if (e->is_trace || (e->is_double && !e->parent->parent->has_document && !is_missing(e))) {
+        if (e->is_trace ||
+            (e->is_double && e->parent->parent->is_file && !e->parent->parent->has_document &&
+             e->parent->parent->stamp.outcome != STAMP_SECRET)) {
             tree_set_document(&f->tree, e, false);
         } else if (e->has_document && !is_removable(f, e)) {
             follower__tell(
-                f, (struct ingest_event){ .kind = INGEST_GONE,
-                                          .path = e->document,
-                                          .text = "the file is gone, and is still stored" });
+                f, (struct ingest_event){ .kind = INGEST_GONE, .path = e->document, .text = text });
             tree_set_document(&f->tree, e, false);
         }
     }
@@ -485,26 +513,57 @@ static enum shoal_err check_not_empty(const struct follower *f, struct errbuf *w
                          f->config.roots->written);
 }
 
-/* Removals come last, so that a file that was moved reuses its vectors. */
-enum shoal_err follower__end_pass(struct follower *f, struct errbuf *why)
+static void move_all(struct follower *f, enum tree_queue from, enum tree_queue to)
+{
+    for (struct tree_entry *e; (e = tree_first(&f->tree, from)) != NULL;) {
+        tree_enqueue(&f->tree, e, to);
+    }
+}
+
+/* Unlocks meanwhile. Empties QUEUE_GONE, and tells the text of each document that stays. */
+static enum shoal_err remove_or_name(struct follower *f, const char *text, struct errbuf *why)
+{
+    name_kept(f, text);
+    mutex_unlock(&f->mutex);
+    const enum shoal_err rc = follower__remove(f, why);
+    mutex_lock(&f->mutex);
+    return rc;
+}
+
+/* What is left out goes first, since a backlog may still send it to a provider. Missing files go
+ * last, so that one that was moved reuses its vectors. */
+static enum shoal_err apply_look(struct follower *f, struct errbuf *why)
 {
     const struct document_store *store = f->config.store;
-    enum shoal_err rc = SHOAL_OK;
-    if (store == NULL) {
-        return SHOAL_OK;
-    }
-    mutex_lock(&f->mutex);
-    spare_present(f);
+    spare_present(f, true);
     if (f->turn > 1 && f->tree.queues[QUEUE_FOUND].len + f->tree.queues[QUEUE_GONE].len > 0) {
-        rc = store->find(store, &f->has_collection, why);
+        TRY(store->find(store, &f->has_collection, why));
     }
-    rc = rc == SHOAL_OK ? check_not_empty(f, why) : rc;
-    rc = rc == SHOAL_OK ? ask_about_queue(f, QUEUE_GONE, why) : rc;
-    rc = rc == SHOAL_OK ? store_found(f, why) : rc;
-    if (rc == SHOAL_OK) {
-        spare_present(f);
-        name_kept(f);
+    TRY(check_not_empty(f, why));
+    TRY(ask_about_queue(f, QUEUE_GONE, why));
+    for (struct tree_entry *e = tree_first(&f->tree, QUEUE_GONE), *next; e != NULL; e = next) {
+        next = TAILQ_NEXT(e, queued);
+        if (!is_left_out(e)) {
+            tree_enqueue(&f->tree, e, QUEUE_LEAVING);
+        }
     }
-    mutex_unlock(&f->mutex);
-    return rc == SHOAL_OK ? follower__remove(f, why) : rc;
+    TRY(remove_or_name(f, STILL_STORED("left out"), why));
+    move_all(f, QUEUE_LEAVING, QUEUE_GONE);
+    TRY(store_found(f, why));
+    spare_present(f, false);
+    TRY(remove_or_name(f, STILL_STORED("gone"), why));
+    move_all(f, QUEUE_LEAVING, QUEUE_GONE); /* These files hold secrets. */
+    return remove_or_name(f, STILL_STORED("left out"), why);
+}
+
+enum shoal_err follower__end_pass(struct follower *f, struct errbuf *why)
+{
+    SCOPED_LOCK(&f->mutex);
+    if (f->config.store != NULL) {
+        return apply_look(f, why);
+    }
+    if (!f->config.pass->lists_names) {
+        examine_found(f);
+    }
+    return SHOAL_OK;
 }

@@ -12,7 +12,7 @@
  * An ingest has neither of these threads. Its caller makes the turns, and each stores all that it
  * has found in one round (follower_pass.c).
  *
- * Only the scheduler frees entries, and it alone uses the first three queues. Functions here that
+ * Only the scheduler frees entries, and it alone uses the first two queues. Functions here that
  * are marked "Locked" need the mutex, and the others take it. */
 #ifndef SHOAL_SYNC_FOLLOWER_PRIVATE_H
 #define SHOAL_SYNC_FOLLOWER_PRIVATE_H
@@ -45,8 +45,9 @@ struct follower_job {
     struct ingest_file *file;
     const struct follower_root *root;
     uint64_t version, stored_hash;
-    bool is_outdated, is_foreign;
+    bool is_outdated, is_foreign, is_named;
     enum { JOB_WAITING, JOB_VANISHED, JOB_UNCHANGED, JOB_TRIED } state;
+    const char *secret; /* what the file holds (text/secret.h); NULL: it was read */
 };
 
 struct follower_worker {
@@ -117,6 +118,7 @@ struct follower {
     struct file_tree tree;
     struct ingest_sums sums; /* beside those of the workers */
     uint64_t turn, turn_done;
+    uint64_t load_turn; /* the last that has read what is stored */
     struct errbuf turn_problem, listing_problem;
     bool wants_load;  /* The next turn reads what is stored, and looks at everything. */
     bool wants_retry; /* It also reads the files that have failed. */
@@ -264,8 +266,9 @@ enum tree_queue follower__need(const struct follower *f, const struct tree_entry
 void follower__detach(struct follower *f, struct tree_entry *e);
 /* Opens a local file. -1: errno says why, and ENOENT also stands for what must not be read. */
 int follower__open(const struct follower *f, const struct follower_root *root, const char *id);
-/* Locked, but not while it reads. Hashes a local file. 0: it is unreadable, which its job tells. */
-uint64_t follower__hash(struct follower *f, const struct tree_entry *e);
+/* Locked, but not while it reads. Gives the stamp of a local file its hash, and tells whether it
+ * holds a secret. The hash is 0 if the file is unreadable, which its job tells. */
+void follower__examine(struct follower *f, struct tree_entry *e);
 /* Locked, but not while it works. Stores files from the worker's queue, which is not empty. */
 SHOAL_MUST_CHECK enum shoal_err follower__round(struct follower_worker *w, struct errbuf *why);
 void follower__work(void *worker);

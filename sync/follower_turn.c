@@ -207,7 +207,7 @@ static enum shoal_err find_renamed(struct follower *f)
         const struct gone_document key = { .bytes = e->bytes };
         if (!f->is_stopped && e->stamp.hash == 0 && follower__need(f, e) == QUEUE_BULK &&
             bsearch(&key, gone, len, sizeof(key), compare_sizes) != NULL) {
-            e->stamp.hash = follower__hash(f, e);
+            follower__examine(f, e);
         }
     }
     TRY(follower__find_moves(f));
@@ -229,7 +229,7 @@ static enum shoal_err find_renamed(struct follower *f)
         const struct gone_document *same = bsearch(&gone[i], gone, len, sizeof(*gone),
                                                    compare_contents);
         if (same != NULL && same->is_renamed) {
-            enqueue(f, gone[i].entry, QUEUE_RENAMED);
+            enqueue(f, gone[i].entry, QUEUE_LEAVING);
         }
     }
     return f->is_stopped ? SHOAL_ECANCELED : SHOAL_OK;
@@ -256,7 +256,7 @@ static enum shoal_err schedule(struct follower *f)
     while (has_new && t->queues[QUEUE_GONE].len > 0 && follower__is_behind(f, f->turn) &&
            !f->is_stopped && cond_wait_until(&f->changed, &f->mutex, until_ns)) {
     }
-    while ((e = tree_first(t, QUEUE_RENAMED)) != NULL && !follower__is_behind(f, e->turn)) {
+    while ((e = tree_first(t, QUEUE_LEAVING)) != NULL && !follower__is_behind(f, e->turn)) {
         tree_enqueue(t, e, QUEUE_GONE);
     }
     return SHOAL_OK;
@@ -319,6 +319,7 @@ void follower__turn(struct follower *f)
     f->wants_load = f->wants_retry = false;
     f->is_awaited = false;
     f->turn++;
+    f->load_turn = loads ? f->turn : f->load_turn;
     mutex_unlock(&f->mutex);
     begin_look(f, &l);
     if (l.rc == SHOAL_OK && loads) {

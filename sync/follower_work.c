@@ -6,6 +6,7 @@
 #include "base/mem.h"
 #include "base/scope.h"
 #include "sync/read.h"
+#include "text/secret.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -21,6 +22,9 @@
 
 enum tree_queue follower__need(const struct follower *f, const struct tree_entry *e)
 {
+    if (e->stamp.outcome == STAMP_SECRET) {
+        return e->has_document ? QUEUE_LEAVING : QUEUE_NONE;
+    }
     if (e->stamp.version == 0 || e->stamp.outcome != STAMP_TEXT) {
         return e->stamp.outcome == STAMP_SCAN ? QUEUE_SCANS : QUEUE_NONE;
     }
@@ -76,15 +80,50 @@ static uint64_t bytes_max(const struct follower *f)
     return f->config.file_bytes_max == 0 ? UINT64_MAX : f->config.file_bytes_max;
 }
 
-uint64_t follower__hash(struct follower *f, const struct tree_entry *e)
+/* Gives what secret_in_bytes() says of an open file. */
+static enum shoal_err find_secret(int fd, const char **out, struct errbuf *why)
+{
+    SCOPED(mem_free) char *bytes = mem_alloc(SECRET_BYTES_MAX + 1);
+    TRY_ALLOC(bytes);
+    const ssize_t len = pread(fd, bytes, SECRET_BYTES_MAX + 1, 0);
+    if (len < 0) {
+        return err_errno(why, errno, "cannot read it");
+    }
+    *out = secret_in_bytes(slice_make(bytes, (size_t)len));
+    return SHOAL_OK;
+}
+
+/* Locked. */
+static void leave_secret_out(struct follower *f, struct tree_entry *e, const char *secret)
+{
+    char text[PATH_MAX + 256];
+    (void)snprintf(text, sizeof(text), "left out as a file of secrets: %s holds %s" LEFT_OUT_REMEDY,
+                   e->given != NULL ? e->given : e->id, secret);
+    e->stamp.outcome = STAMP_SECRET;
+    tree_set_left_out(&f->tree, e, BY_SECRET);
+    (void)tree_set_failure(&f->tree, e, NULL);
+    if (f->config.pass != NULL) {
+        follower__tell(
+            f, (struct ingest_event){ .kind = INGEST_NOTE, .text = text, .note = NOTE_IGNORED });
+    } else {
+        follower__note(f, INGEST_NOTE, "", text);
+    }
+}
+
+void follower__examine(struct follower *f, struct tree_entry *e)
 {
     char hash[17];
+    const char *secret = NULL;
     mutex_unlock(&f->mutex);
     const int fd = follower__open(f, e->root, e->id);
-    const bool is_read = fd >= 0 && read_hash(fd, hash, &f->report, NULL) == SHOAL_OK;
+    const bool is_read = fd >= 0 && read_hash(fd, hash, &f->report, NULL) == SHOAL_OK &&
+                         (e->is_named || find_secret(fd, &secret, NULL) == SHOAL_OK);
     (void)close(fd);
     mutex_lock(&f->mutex);
-    return is_read ? strtoull(hash, NULL, 16) : 0;
+    e->stamp.hash = is_read ? strtoull(hash, NULL, 16) : 0;
+    if (secret != NULL && e->stamp.outcome != STAMP_SECRET) {
+        leave_secret_out(f, e, secret);
+    }
 }
 
 /* Not SHOAL_OK: the file is neither opened nor fetched. */
@@ -122,6 +161,7 @@ static enum shoal_err open_job(struct follower_worker *w, struct follower_job *j
     }
     file->changed_ns = files_changed_ns(&st);
     file->bytes = (uint64_t)st.st_size;
+    TRY(job->is_named ? SHOAL_OK : find_secret(file->fd, &job->secret, why));
     return is_local && (file->hash[0] == '\0' || files_version(&st) != job->version)
                ? read_hash(file->fd, file->hash, &w->report, why)
                : SHOAL_OK;
@@ -168,6 +208,10 @@ static bool store_words(struct follower_worker *w, struct ingest_file *file)
 static bool store_file(struct follower_worker *w, struct follower_job *job)
 {
     struct ingest_file *file = job->file;
+    if (job->secret != NULL) {
+        sender_skip(w->sender, file);
+        return true;
+    }
     if (files_awaits_ocr(file)) {
         return copy_scan(w, file) && (!files_awaits_ocr(file) || send_as(w, file, SEND_TEXT, true));
     }
@@ -258,6 +302,7 @@ static bool take_job(struct follower_worker *w, struct tree_entry *e)
                                      .stored_hash = e->stored_hash,
                                      .is_urgent = w->queue == QUEUE_URGENT,
                                      .is_outdated = e->is_outdated,
+                                     .is_named = e->is_named,
                                      .is_foreign = e->is_id_taken };
     w->bytes += e->bytes;
     tree_enqueue(&f->tree, e, QUEUE_NONE);
@@ -312,7 +357,9 @@ static void take_outcome(struct follower_worker *w, struct tree_entry *e,
     if (job->state == JOB_UNCHANGED) {
         return;
     }
-    if (job->has_failed || job->is_left_out) {
+    if (job->secret != NULL) {
+        leave_secret_out(w->follower, e, job->secret);
+    } else if (job->has_failed || job->is_left_out) {
         /* What cannot be read as it is gets another try tomorrow: OCR may be installed by then. */
         const bool is_final = !job->has_failed && w->follower->config.origin != NULL;
         e->stamp.outcome = is_final ? STAMP_NO_TEXT : STAMP_FAILED;
@@ -507,7 +554,7 @@ void follower__work(void *worker)
                 retry_ms = clock_mono_ms(clock_real()) + FOLLOWER_RETRY_MS;
                 f->wants_load = f->wants_load || rc == SHOAL_ENOTFOUND;
             }
-            if (f->tree.queues[QUEUE_RENAMED].len > 0) {
+            if (f->tree.queues[QUEUE_LEAVING].len > 0) {
                 f->is_awaited = true;
                 file_watch_wake(&f->watch);
             }

@@ -30,13 +30,18 @@ enum shoal_err ignore_add(struct ignore_list *list, struct slice lines)
     return list->patterns.failed;
 }
 
+enum shoal_err ignore_add_bytes(struct ignore_list *list, struct slice bytes, struct errbuf *why)
+{
+    SCOPED(buf_release) struct buf text = buf_make(IGNORE_TEXT_BYTES_MAX);
+    TRY(ignore_text_decode(bytes, &text, why));
+    return text.len > 0 ? ignore_add(list, buf_slice(&text)) : SHOAL_OK;
+}
+
 static enum shoal_err add_file(struct ignore_list *list, const char *path, struct errbuf *why)
 {
     SCOPED(buf_release) struct buf bytes = buf_make(IGNORE_BYTES_MAX);
-    SCOPED(buf_release) struct buf text = buf_make(IGNORE_TEXT_BYTES_MAX);
     TRY(regular_file_read(path, &bytes, why));
-    TRY(ignore_text_decode(buf_slice(&bytes), &text, why));
-    return text.len > 0 ? ignore_add(list, buf_slice(&text)) : SHOAL_OK;
+    return ignore_add_bytes(list, buf_slice(&bytes), why);
 }
 
 enum shoal_err ignore_add_file(struct ignore_list *list, const char *path, struct errbuf *why)
@@ -62,6 +67,21 @@ enum ignore_verdict ignore_match(const struct ignore_list *list, const char *pat
         at += pattern.len + 1;
     }
     return verdict;
+}
+
+bool ignore_takes_by_name(const struct ignore_list *list, const char *path, bool is_folder)
+{
+    for (size_t at = 0; at < list->patterns.len && list->patterns.failed == SHOAL_OK;) {
+        const struct slice pattern = slice_from_str(list->patterns.data + at);
+        const char *slash = memrchr(pattern.data, '/', pattern.len - 1);
+        at += pattern.len + 1;
+        if (line_begins(pattern, "!") &&
+            strpbrk(slash == NULL ? pattern.data : slash, "*?") == NULL &&
+            glob_matches(line_from(pattern, 1), slice_from_str(path), is_folder, false)) {
+            return true;
+        }
+    }
+    return false;
 }
 
 bool ignore_leads_into(const struct ignore_list *list, const char *folder)

@@ -179,7 +179,9 @@ enum shoal_err ingest_list(const struct ingest *in, struct buf *out)
     for (; e != NULL; e = TAILQ_NEXT(e, queued)) {
         const struct ingest_found found = { e->given, e->root->copy,
                                             strcmp(e->id, e->root->name) == 0 };
-        (void)buf_append(out, &found, sizeof(found));
+        if (e->stamp.outcome != STAMP_SECRET) {
+            (void)buf_append(out, &found, sizeof(found));
+        }
     }
     if (out->len > 0) {
         qsort(out->data, out->len / sizeof(struct ingest_found), sizeof(struct ingest_found),

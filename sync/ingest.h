@@ -3,7 +3,8 @@
  * A pass is one turn of a follower (follower.h) over the paths. It skips the files whose bytes are
  * stored already, unless they are read better now, so a second run goes on where the first ended.
  * Edited files are stored first, and those that need OCR last. What is wrong with one file is an
- * event, and costs no other. At the end, documents whose files are gone are named or removed.
+ * event, and costs no other. At the end, documents whose files are gone are named or removed,
+ * and so are those whose files the selection leaves out.
  *
  * A document's id is the path as it was given, without "./" before it; a file that is stored
  * already keeps its id, whatever way leads to it now. In a folder, a link to another folder is not
@@ -33,9 +34,10 @@ struct ingest_config {
     /* These two need `sync`, and one folder as the only path. They may be NULL. */
     const char *set;   /* The folder becomes this set, whose name stands for its path in the ids. */
     const char *link;  /* a template (template.h) for each `source`, with {path} and {stem} */
-    bool sync;         /* removes the documents whose files are gone from the folders */
+    bool sync;         /* removes the documents whose files are gone or left out */
     bool allows_empty; /* does that also for a folder that looks like an empty mount point */
     bool keep_originals; /* sends the bytes of each file too, for the collection to keep */
+    bool lists_names;    /* Without a store, no file is opened to look for secrets in it. */
     bool watches;        /* ingest_await() is going to be called. */
     /* Any thread calls it, one call at a time. False cancels the pass. It may be NULL. */
     bool (*event)(void *arg, const struct ingest_event *event);

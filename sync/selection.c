@@ -1,10 +1,10 @@
 #include "sync/selection.h"
 
-#include "base/glob.h"
 #include "base/hash.h"
 #include "base/mem.h"
 #include "extract/leftover.h"
 #include "sync/work_trees.h"
+#include "text/secret.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -18,24 +18,13 @@
 #define LINE_BYTES_MAX ((NAMES_MAX + 1) * (size_t)PATH_MAX)
 #define INCLUDE_HINT "; --include '*' takes all files, --include PATTERN only those that match"
 
-/* These are the conventional names of files with passwords, tokens or private keys, as lines of a
- * .gitignore. docs/reference/file-kinds.md lists them too. */
-static const char secret_patterns[] =
-    "*.env\n.env[._-]*\n.envrc\n.flaskenv\n.dev.vars\n"
-    ".secret\n.secrets\nsecrets.json\nsecrets.toml\nsecrets.yaml\nsecrets.yml\n"
-    ".credentials*\ncredentials.json\n.git-credentials\n.htpasswd\n.vault[_-]*\n"
-    ".netrc\n.npmrc\n.pypirc\n.pgpass\n.my.cnf\n.s3cfg\n.*_history\n*.tfstate\n"
-    ".ssh/\n.gnupg/\n.aws/\n.kube/\n**/.docker/config.json\n"
-    "id_rsa\nid_dsa\nid_ecdsa\nid_ed25519\n*.pem\n*.key\n*.p12\n*.pfx\n"
-    "!*.example\n!*.sample\n!*.template\n";
-
 static const struct {
     const char *by;
     const char *remedy;
 } wordings[SELECTION_RULES] = {
     [BY_EXCLUDE] = { "by --exclude", "" },
     [BY_INCLUDE] = { "for not matching --include", "" },
-    [BY_SHOALIGNORE] = { "by .shoalignore", INCLUDE_HINT },
+    [BY_SHOALIGNORE] = { "by .shoalignore", "" },
     [BY_GITIGNORE] = { "by .gitignore", INCLUDE_HINT },
     [BY_HIDDEN] = { "as hidden", LEFT_OUT_REMEDY },
     [BY_SECRET] = { "as files of secrets", LEFT_OUT_REMEDY },
@@ -49,7 +38,6 @@ struct selection_folder {
     size_t len;               /* of its real path, which `place` begins with */
     size_t work_tree_len;     /* of the path of the innermost work tree; 0: it lies in none */
     bool is_included;         /* it, or a folder above it */
-    bool is_spelt;            /* It or a folder above it is hidden, and a pattern has its name. */
     enum selection_rule rule; /* that leaves out all in it but what is included */
     enum selection_rule untracked_rule; /* that leaves out all in it but what is tracked */
 };
@@ -59,11 +47,11 @@ struct file_selection {
     char *include_lines;
     struct ignore_list include;
     struct ignore_list exclude;
-    struct ignore_list secrets;
     bool obeys_ignore_files;
     struct work_trees *work_trees;  /* NULL: what Git tracks does not count */
     struct selection_remote remote; /* without `holds`: the files are local */
     enum selection_rule last_rule;
+    bool is_last_named;
     struct selection_folder *folder; /* the innermost */
     struct selection_folder *named;  /* those further out lie above it in its repository */
     struct selection_folder next;    /* what selection_takes() found of the last folder */
@@ -85,8 +73,7 @@ enum shoal_err selection_new(const char *include, const char *exclude, struct in
     s->report = report;
     ignore_init(&s->include);
     ignore_init(&s->exclude);
-    ignore_init(&s->secrets);
-    s->include.ignores_case = s->exclude.ignores_case = s->secrets.ignores_case = true;
+    s->include.ignores_case = s->exclude.ignores_case = true;
     for (size_t i = 0; i < SELECTION_RULES; i++) {
         buf_init(&s->left_out[i].names, LINE_BYTES_MAX);
     }
@@ -96,9 +83,6 @@ enum shoal_err selection_new(const char *include, const char *exclude, struct in
                             : ignore_add(&s->include, slice_from_str(s->include_lines));
     if (rc == SHOAL_OK) {
         rc = ignore_add(&s->exclude, slice_from_str(exclude == NULL ? "" : exclude));
-    }
-    if (rc == SHOAL_OK) {
-        rc = ignore_add(&s->secrets, SLICE_LIT(secret_patterns));
     }
     if (rc != SHOAL_OK) {
         selection_free(s);
@@ -117,7 +101,6 @@ void selection_free(struct file_selection *s)
     mem_free(s->include_lines);
     ignore_release(&s->include);
     ignore_release(&s->exclude);
-    ignore_release(&s->secrets);
     for (size_t i = 0; i < SELECTION_RULES; i++) {
         buf_release(&s->left_out[i].names);
     }
@@ -344,10 +327,19 @@ static bool is_tracked(const struct file_selection *s, const struct selection_en
     return work_trees_track(s->work_trees, slice_make(s->place, top), slice_from_str(path));
 }
 
+/* A pattern such as "!*.json" is written for other files, and so does not vouch for a secret. */
+static bool is_named(const struct file_selection *s, const struct selection_entry *e)
+{
+    bool is_so = false;
+    for (const struct selection_folder *f = s->folder; e->is_wanted && f != NULL; f = f->outer) {
+        is_so = is_so || ignore_takes_by_name(&f->own, s->place + f->len + 1, e->is_folder);
+    }
+    return is_so;
+}
+
 static bool is_secret(const struct file_selection *s, const struct selection_entry *e)
 {
-    return !e->is_wanted && (s->work_trees != NULL || e->name[0] == '.' || s->next.is_spelt) &&
-           ignore_match(&s->secrets, s->place + 1, e->is_folder) == IGNORE_MATCHED;
+    return !s->is_last_named && secret_has_name(slice_from_str(s->place + 1), e->is_folder);
 }
 
 /* An entry that the user's own patterns name counts for those. It is not listed, since the remedy
@@ -374,7 +366,7 @@ static bool passes_patterns(struct file_selection *s, const struct selection_ent
     if (is_matched(s, &s->exclude, path, e->is_folder)) {
         return leave_out(s, BY_EXCLUDE, path, e->is_folder);
     }
-    if (s->obeys_ignore_files && e->verdict == IGNORE_MATCHED) {
+    if (e->verdict == IGNORE_MATCHED && (s->obeys_ignore_files || e->by == BY_SHOALIGNORE)) {
         return leave_out(s, e->by, path, e->is_folder);
     }
     if (is_matched(s, &s->include, path, e->is_folder)) {
@@ -405,11 +397,8 @@ static enum selection_rule rule_if_untracked(struct file_selection *s,
     if (e->is_wanted) {
         return BY_NO_RULE;
     }
-    if (e->name[0] == '.') {
-        if (!ignore_spells_hidden(s->include_lines, slice_from_str(e->name))) {
-            return s->folder->untracked_rule == BY_GITIGNORE ? BY_GITIGNORE : BY_HIDDEN;
-        }
-        s->next.is_spelt = true;
+    if (e->name[0] == '.' && !ignore_spells_hidden(s->include_lines, slice_from_str(e->name))) {
+        return s->folder->untracked_rule == BY_GITIGNORE ? BY_GITIGNORE : BY_HIDDEN;
     }
     return s->work_trees != NULL && e->verdict == IGNORE_MATCHED && e->by == BY_GITIGNORE
                ? BY_GITIGNORE
@@ -428,12 +417,12 @@ bool selection_takes(struct file_selection *s, const char *path, bool is_folder)
     }
     e.verdict = ask_files(s, is_folder, &e.by);
     e.is_wanted = e.verdict == IGNORE_NEGATED && e.by == BY_SHOALIGNORE;
+    s->is_last_named = is_named(s, &e);
     /* A .shoalignore would show the names that it keeps from readers. */
     if (!e.is_wanted && (strcmp(e.name, ".git") == 0 || strcmp(e.name, ".shoalignore") == 0)) {
         return false;
     }
-    s->next = (struct selection_folder){ .work_tree_len = s->folder->work_tree_len,
-                                         .is_spelt = s->folder->is_spelt };
+    s->next = (struct selection_folder){ .work_tree_len = s->folder->work_tree_len };
     const enum selection_rule rule = s->next.untracked_rule = rule_if_untracked(s, &e);
     if (rule != BY_NO_RULE && !is_tracked(s, &e)) {
         return rule == BY_HIDDEN || (e.verdict == IGNORE_MATCHED && e.by != rule)
@@ -450,11 +439,13 @@ bool selection_takes(struct file_selection *s, const char *path, bool is_folder)
 
 bool selection_takes_link(struct file_selection *s, const char *path, const char *target)
 {
-    enum selection_rule by;
-    const bool is_wanted = ask_files(s, false, &by) == IGNORE_NEGATED && by == BY_SHOALIGNORE;
-    return s->work_trees == NULL || is_wanted ||
-           !glob_selects(SLICE_LIT(secret_patterns), slice_from_str(target)) ||
+    return s->is_last_named || !secret_is_on_path(slice_from_str(target)) ||
            leave_out(s, BY_SECRET, path, false);
+}
+
+bool selection_last_is_named(const struct file_selection *s)
+{
+    return s->is_last_named;
 }
 
 enum selection_rule selection_last_rule(const struct file_selection *s)

@@ -1,16 +1,17 @@
 /* Selection: which of the files and folders below a named folder or a remote are ingested.
  *
- * The first of these rules that applies decides. A "!" in a .shoalignore overrules 1, 2 and 6.
+ * The first of these rules that applies decides. A "!" in a .shoalignore overrules 1 and 6.
  *     1. a hidden name is left out, unless Git tracks it or one of the caller's patterns spells it
- *     2. a name of secrets is left out, if it is hidden, lies in a folder that was spelt, or if
- *        tracked files are read
+ *     2. a name of secrets (text/secret.h) is left out, unless a "!" spells it out
  *     3. what the caller excludes is left out
- *     4. what the caller includes is taken
+ *     4. what the caller includes is taken, unless a .shoalignore leaves it out
  *     5. .shoalignore and .gitignore decide, in this order, from the entry's own folder up to the
  *        top of its git repository, or to the named folder if it lies in none. As in Git, a
  *        .gitignore does not apply to what is tracked
  *     6. editors' copies and system files are left out, unless Git tracks them
  *     7. if the caller includes anything, files outside the included folders are left out
+ *
+ * Whoever opens a file that was taken looks for secrets in its bytes too, unless it is named.
  *
  * Of a hidden or ignored folder with tracked files, only those are taken. What Git tracks counts
  * only after selection_read_tracked().
@@ -43,7 +44,7 @@ SHOAL_MUST_CHECK enum shoal_err selection_new(const char *include, const char *e
                                               struct ingest_report *report,
                                               struct file_selection **out);
 void selection_free(struct file_selection *s);
-/* From now on, what an ignore file names is left out even if the caller includes it. */
+/* From now on, what a .gitignore names is left out even if the caller includes it. */
 void selection_obey_ignore_files(struct file_selection *s);
 /* From now on, ignore files are obeyed and what Git tracks counts. `trees` is borrowed. */
 void selection_read_tracked(struct file_selection *s, struct work_trees *trees);
@@ -61,6 +62,9 @@ bool selection_takes(struct file_selection *s, const char *path, bool is_folder)
 /* Decides about the file at the real path `target`, to which the entry that was just taken links.
  */
 bool selection_takes_link(struct file_selection *s, const char *path, const char *target);
+/* Returns whether a .shoalignore spells the last entry out, which is then read whatever it holds.
+ */
+bool selection_last_is_named(const struct file_selection *s);
 /* Returns the rule that has left the last entry out. */
 enum selection_rule selection_last_rule(const struct file_selection *s);
 /* Returns whether the last entry is a folder of which only the tracked files are taken. */

@@ -16,7 +16,7 @@ enum tree_queue {
     QUEUE_NONE,
     QUEUE_FOUND,   /* A look has found work, which is not scheduled yet. */
     QUEUE_GONE,    /* The document is to be removed. */
-    QUEUE_RENAMED, /* The document stays until its file is stored under the new name. */
+    QUEUE_LEAVING, /* It goes after the urgent work: its file was renamed, or holds a secret. */
     QUEUE_URGENT,  /* edits, renamings, and a few small new files */
     QUEUE_BULK,    /* other new files */
     QUEUE_ORIGINALS,
@@ -29,7 +29,7 @@ struct file_stamp {
     uint64_t version; /* a hash of the size, and the time or the origin's version; 0: not known */
     uint64_t hash;    /* of the bytes, or with an origin the version again; 0: not known */
     int64_t retry_s;  /* the wall time from which a file that has failed gets another try */
-    enum { STAMP_TEXT, STAMP_SCAN, STAMP_NO_TEXT, STAMP_FAILED } outcome;
+    enum { STAMP_TEXT, STAMP_SCAN, STAMP_NO_TEXT, STAMP_FAILED, STAMP_SECRET } outcome;
 };
 
 struct tree_entry {
@@ -65,6 +65,7 @@ struct tree_entry {
     bool is_double;                 /* Its document gives way to another of the same file. */
     bool has_better_reader;         /* That is why it is outdated. */
     bool is_file;
+    bool is_named;    /* It is a root, or a .shoalignore spells it out. So it may hold secrets. */
     bool has_twin;    /* The origin has another file of this name. */
     bool is_deleted;  /* An event says so. */
     bool is_unlisted; /* Nothing is known of what lies here now, so nothing is removed. */

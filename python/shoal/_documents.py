@@ -71,13 +71,13 @@ class DocumentWriting(ABC):
         gets a warning; if none exists, that is :class:`NotFound`. So does a file of which something
         is not read; ``warnings`` of the result has those.
 
-        :param sync: also removes documents whose files are gone from the folders.
+        :param sync: also removes documents whose files are gone from the folders, or left out.
         :param shards: of the collection, if it is made.
         :param progress: a progress bar. By default there is one if tqdm is installed and somebody
             looks on: in a notebook or on a terminal. A function is called with each
             :class:`Progress` instead.
         :param include: patterns as in a ``.gitignore``. Of a folder only what matches is stored,
-            even if its ``.gitignore`` or ``.shoalignore`` names it.
+            even if its ``.gitignore`` names it. Secrets and what ``.shoalignore`` names stay out.
         :param exclude: patterns of what is left out. ``ignored`` of the result says what was.
         :param keep_originals: the collection also keeps each file of up to 16 MiB, so that the
             console can show the pages of a PDF file.

@@ -481,6 +481,27 @@ enum shoal_err source_runner_before_read(struct source_runner *r, uint64_t deadl
     return rc;
 }
 
+bool source_runner_await_removals(struct source_runner *r, uint64_t revision)
+{
+    const uint64_t deadline_ns = now_ns(r) + BEHIND_WAIT_NS;
+    SCOPED_LOCK(&r->mutex);
+    if (!await(r, &r->epoch, revision, deadline_ns)) {
+        return false;
+    }
+    const struct source_job *job = r->job;
+    if (job == NULL) {
+        return r->problem.code != SHOAL_OK || !directory_is_alone(r->g->directory);
+    }
+    r->waiters++;
+    mutex_unlock(&r->mutex);
+    const bool is_done = follower_await_removals(job->follower, deadline_ns);
+    mutex_lock(&r->mutex);
+    if (--r->waiters == 0 && r->job != job) {
+        cond_broadcast(&r->changed);
+    }
+    return is_done;
+}
+
 bool source_runner_look(struct source_runner *r)
 {
     SCOPED_LOCK(&r->mutex);

@@ -36,6 +36,9 @@ SHOAL_MUST_CHECK enum shoal_err source_runner_catch_up(struct source_runner *r,
  * without events is not listed for each read, unless its source is on demand. */
 SHOAL_MUST_CHECK enum shoal_err source_runner_before_read(struct source_runner *r,
                                                           uint64_t deadline_ns);
+/* As follower_await_removals, for the record of this revision, and only for a moment. A source that
+ * fails, or may run on another gateway, is not waited for. */
+bool source_runner_await_removals(struct source_runner *r, uint64_t revision);
 /* As follower_look. Returns false if the source does not run here. */
 bool source_runner_look(struct source_runner *r);
 /* Waits a short time until the text that a source on demand has removed is erased. */

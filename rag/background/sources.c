@@ -183,10 +183,31 @@ static bool is_open(void *arg, const char *key)
     return find(s, key) != NULL;
 }
 
+static bool await_removals(void *arg, const struct catalog_record *source)
+{
+    struct source_registry *s = arg;
+    mutex_lock(&s->mutex);
+    struct source_entry *e = find(s, source->name);
+    if (e != NULL) {
+        e->refs++;
+    }
+    mutex_unlock(&s->mutex);
+    if (e == NULL) { /* Any other source is about to get its runner. */
+        return source_is_on_demand(source);
+    }
+    const bool is_done = source_runner_await_removals(e->runner, source->revision);
+    e->refs--;
+    return is_done;
+}
+
 static void tell_backlog(struct gateway *g, struct source_registry *s)
 {
     struct backlog *b = rag_parts(g)->backlog;
     mutex_lock(&b->mutex);
+    while (b->awaits_source) {
+        cond_wait(&b->changed, &b->mutex);
+    }
+    b->await_removals = s != NULL ? await_removals : NULL;
     b->is_source_open = s != NULL ? is_open : NULL;
     b->sources = s;
     mutex_unlock(&b->mutex);

@@ -224,6 +224,26 @@ static void take_step(struct backfill_round *r, struct backfill_pass *p, bool is
     }
 }
 
+/* A file may have been ignored since it was stored, even while the server was down. */
+static bool may_step(const struct backfill_round *r, const char *collection)
+{
+    struct backlog *b = &r->backfill->backlog;
+    SCOPED(catalog_map_unref) struct catalog_map *m = gateway_map(r->gateway);
+    size_t len = 0;
+    struct catalog_record *const *sources = source_records(m, collection, &len);
+    mutex_lock(&b->mutex);
+    bool may = len == 0 || b->await_removals != NULL;
+    b->awaits_source = true;
+    mutex_unlock(&b->mutex);
+    for (size_t i = 0; i < len && may; i++) {
+        may = b->await_removals(b->sources, sources[i]);
+    }
+    SCOPED_LOCK(&b->mutex);
+    b->awaits_source = false;
+    cond_broadcast(&b->changed);
+    return may;
+}
+
 /* Returns how many points it has written. */
 static uint64_t run_passes(struct backfill_round *r)
 {
@@ -239,6 +259,11 @@ static uint64_t run_passes(struct backfill_round *r)
             if (is_stopping(f) ||
                 cluster_lock_try(&f->lock, now_ns(f) + LOCK_WAIT_NS, NULL) != SHOAL_OK) {
                 return written;
+            }
+            if (!may_step(r, p->collection)) { /* The next round tries again. */
+                p->is_done = true;
+                r->open--;
+                continue;
             }
             const struct backfill_pass before = *p;
             take_step(r, p, is_alert);

@@ -93,9 +93,9 @@ def test_a_part_of_a_folder_is_a_filter_that_binds_everybody(shared):
     assert len(shared.ids("./a[1]")) == 5
     for words, names in [("./a[1]/in", "in/c.MD in/d.txt"),
                          ("./a[1]/b.txt ./a[1]/inn", "b.txt inn/e.md"),
-                         ("./a[1] --include *.md --exclude inn/", "a.md in/c.MD"),
+                         ("./a[1] --include *.md", "a.md in/c.MD inn/e.md"),
                          ("./a[1] --include a*", "a.md"),
-                         ("./a[1]/in --exclude /d.txt", "in/c.MD"),
+                         ("./a[1]/in --include /c.md", "in/c.MD"),
                          ("./a[1]/in --include in/*.txt", "in/d.txt")]:
         assert shared.ids(*words.split()) == [f"a[1]/{name}" for name in names.split()], words
     assert len(shared.folders("a[1]")) == 1

@@ -317,8 +317,11 @@ def test_hidden_files_are_left_out_unless_they_are_named(here):
     here.ingest("d")
     assert list(here.stored()) == ["d/a.txt"]
     here.ingest("d/.hidden.txt")
-    here.ingest("--sync", "d")  # it is there, though a folder's hidden files are not read
+    here.ingest("--sync", "d", "d/.hidden.txt")
+    assert "d/.hidden.txt: the file is left out, and is still stored" in here.ingest("d")[1]
     assert set(here.stored()) == {"d/a.txt", "d/.hidden.txt"}
+    here.ingest("--sync", "d")
+    assert list(here.stored()) == ["d/a.txt"]
 
 
 def test_ignore_files_and_patterns_choose_the_files(here):
@@ -330,7 +333,7 @@ def test_ignore_files_and_patterns_choose_the_files(here):
     _, err = here.ingest("shop", "--sync", "--exclude", "old notes.*", "--exclude", "a.md")
     assert ("left out by .gitignore: shop/dist/; --include '*' takes all files, "
             "--include PATTERN only those that match") in err
-    assert set(here.stored()) == {"shop/a.md", "shop/dist/b.txt", "shop/c.txt"}
+    assert set(here.stored()) == {"shop/c.txt"}
 
 
 def test_a_file_that_changes_while_it_is_read_is_read_again(here):

@@ -148,6 +148,8 @@ static void test_rules_decide_in_their_order(void **state)
         { "p/.shoalignore", "!kept.log\n!.plan\nsecret.md\n" },
         { "p/src/.gitignore", "!own.log\n" },
         { "p/.env", "" },
+        { "p/prod.env", "" },
+        { "p/app.ini", "password=madeup1" },
         { "p/.notes", "" },
         { "p/.plan", "" },
         { "p/a.md", "" },
@@ -181,11 +183,11 @@ static void test_rules_decide_in_their_order(void **state)
     check_taken("p", ".no*\n.env", NULL, ".notes ", "as files of secrets: p/.env;");
     check_taken("p/src", NULL, NULL, "own.log ", "by .gitignore: p/src/other.log; --include");
     check_taken("p/dist", NULL, NULL, "d.js d.md ", "");
-    check_taken("p", "*.md", NULL, "a.md secret.md ", "for not matching --include");
+    check_taken("p", "*.md", NULL, "a.md ", "for not matching --include");
     check_taken("p", "*.MD", "SECRET.*", "a.md ", "by --exclude: p/secret.md\n");
     check_taken("p", "DIST/D.js", NULL, "d.js ", "");
     check_taken("p", "dist", "*.js", "d.md ", "by --exclude: p/dist/d.js\n");
-    check_taken("p", "dist/d.js\nsrc/", NULL, "d.js own.log ", "by .shoalignore: p/secret.md;");
+    check_taken("p", "dist/d.js\nsrc/", NULL, "d.js own.log ", "by .shoalignore: p/secret.md\n");
     check_taken("./p", "*.log", "p/src", "kept.log ", "by --exclude: p/src/\n");
     assert_int_equal(chdir("/"), 0);
     test_dir_remove(dir);

@@ -99,8 +99,8 @@ static void tell_gone(const struct said *said, const char *collection)
     }
     if (said->gone > 0) {
         fprintf(stderr,
-                "shoal: `ingest --sync` removes what is gone from a folder, `documents %s delete "
-                "ID` a single document\n",
+                "shoal: `ingest --sync` removes what is gone from a folder or left out, "
+                "`documents %s delete ID` a single document\n",
                 collection);
     }
 }

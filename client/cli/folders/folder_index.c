@@ -5,8 +5,10 @@
 #include "client/cli/folders/folder_token.h"
 #include "sync/address.h"
 #include "sync/ignore.h"
+#include "sync/regular_file.h"
 #include "sync/selection.h"
 #include "sync/work_trees.h"
+#include "text/secret.h"
 
 #include <ctype.h>
 #include <dirent.h>
@@ -27,6 +29,13 @@ bool folder_contains(const char *folder, const char *path)
 {
     const size_t len = strlen(folder);
     return strncmp(folder, path, len) == 0 && (path[len] == '\0' || path[len] == '/' || len == 1);
+}
+
+static bool holds_secret(const char *path)
+{
+    SCOPED(buf_release) struct buf bytes = buf_make(SECRET_BYTES_MAX + 1);
+    return regular_file_read(path, &bytes, NULL) == SHOAL_OK &&
+           secret_in_bytes(buf_slice(&bytes)) != NULL;
 }
 
 /* With `is_part_enough` the path may be a folder of which only the tracked files are read. */
@@ -53,7 +62,8 @@ static bool reaches(const char *folder, const char *path, bool is_part_enough)
         (void)snprintf(part, sizeof(part), "%.*s", (int)len, path);
         const bool is_folder = stat(part, &st) == 0 && S_ISDIR(st.st_mode);
         is_so = is_so && selection_takes(selection, part, is_folder) &&
-                (is_part_enough || !is_folder || !selection_took_part(selection));
+                (is_part_enough || !is_folder || !selection_took_part(selection)) &&
+                (is_folder || selection_last_is_named(selection) || !holds_secret(part));
     }
     for (; depth > 0; depth--) {
         selection_leave(selection);
@@ -398,6 +408,12 @@ enum shoal_err folder_indexes_find_or_add(struct folder_indexes *all,
     return *out != NULL ? SHOAL_OK : add(all, files, out, why);
 }
 
+/* A filter hides excluded files from the command, but would not keep them from a provider. */
+static bool must_exclude(const struct folder_index *index, const struct folder_files *named)
+{
+    return named->exclude[0] != '\0' && (index->providers != 0 || folder_settings_have_provider());
+}
+
 /* A pattern with a hidden name asks for files that the index may lack. */
 static bool covers(const struct folder_files *indexed, const struct folder_files *named)
 {
@@ -419,7 +435,8 @@ static struct folder_index *find_cover(const struct folder_indexes *all)
     struct folder_index *found = same;
     for (struct folder_index *x = all->first; same == NULL && x != NULL; x = x->next) {
         const bool is_allowed = providers == 0 || providers == x->providers;
-        found = is_allowed && covers(&x->files, all->named) ? x : found;
+        found = is_allowed && !must_exclude(x, all->named) && covers(&x->files, all->named) ? x
+                                                                                            : found;
     }
     return found;
 }
@@ -451,7 +468,8 @@ static enum shoal_err choose(struct folder_indexes *all, struct folder_index **o
             continue;
         }
         TRY(follow_move(all, x, why));
-        if (is_whole(all->named) && has_same_paths(&x->files, all->named)) {
+        if ((is_whole(all->named) || must_exclude(x, all->named)) &&
+            has_same_paths(&x->files, all->named)) {
             x->files = *all->named;
             *out = x;
             return save(x, why);

@@ -57,7 +57,7 @@ bool folder_files_are_alike(const struct folder_files *named, const struct folde
 
 /* Lists all indexes. The caller has set the other members. */
 SHOAL_MUST_CHECK enum shoal_err folder_indexes_read(struct folder_indexes *all, struct errbuf *why);
-/* Gives the index for the named files. It moves or widens one, or adds one. */
+/* Gives the index for the named files. It moves, widens or narrows one, or adds one. */
 SHOAL_MUST_CHECK enum shoal_err folder_indexes_choose(struct folder_indexes *all,
                                                       struct folder_index **out,
                                                       struct errbuf *why);

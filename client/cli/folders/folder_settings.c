@@ -2,6 +2,7 @@
 
 #include "base/hash.h"
 #include "base/mem.h"
+#include "base/scope.h"
 #include "client/cli/core/cli.h"
 #include "client/cli/folders/settings_file.h"
 #include "client/embedded_check.h"
@@ -109,6 +110,19 @@ uint64_t folder_settings_providers(void)
         }
     }
     return sum;
+}
+
+bool folder_settings_have_provider(void)
+{
+    SCOPED(arena_release) struct arena arena = arena_make(SETTINGS_BYTES_MAX);
+    char **e = NULL;
+    if (settings_file_environment(&arena, &e, NULL) != SHOAL_OK) {
+        return true; /* The start of the server tells what is wrong with the file. */
+    }
+    while (*e != NULL && !may_name_providers(*e)) {
+        e++;
+    }
+    return *e != NULL;
 }
 
 bool folder_settings_may_be_relative(void)

@@ -49,6 +49,8 @@ struct settings_difference folder_settings_compare(const struct folder_settings 
 /* Returns a hash of the command's own variables that may name providers, or 0 if there are none.
  * The providers of the settings file are named for all folders, and do not count. */
 uint64_t folder_settings_providers(void);
+/* Returns whether the environment or the settings file may name a provider or a converter. */
+bool folder_settings_have_provider(void);
 /* Returns whether the command's own variables have a setting, which may be a relative path. */
 bool folder_settings_may_be_relative(void);
 /* Returns the server's environment, for mem_free, or NULL. `own` ends with NULL, and is a part of

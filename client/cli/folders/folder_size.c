@@ -142,7 +142,8 @@ enum shoal_err folder_size_estimate(const struct folder_files *files, uint64_t e
                                      .paths_len = files->len,
                                      .include = files->include,
                                      .exclude = files->exclude,
-                                     .ocr = EXTRACT_OCR_OFF } };
+                                     .ocr = EXTRACT_OCR_OFF,
+                                     .lists_names = true } };
     TRY(ingest_pass(&in, why));
     TRY(ingest_list(&in, &found));
     *out = estimate_text((void *)found.data, found.len / sizeof(struct ingest_found), enough_bytes,
