@@ -3,12 +3,13 @@ import { call, path, tenantQuery } from "./api.js";
 import { deleteCollection, may, noDocuments } from "./collections.js";
 import { forgetConversations } from "./conversations.js";
 import { fill, h, icon } from "./dom.js";
+import {droppedFiles, pickedFiles} from "./folders.js";
 import { bytes, count, date, number, readersOf } from "./format.js";
 import { listByName, nameInput } from "./names.js";
 import { splitWithReader } from "./reader.js";
 import { remember } from "./route.js";
 import { syncNote } from "./sources.js";
-import { droppedFiles, pickedFiles, uploadsOf } from "./uploads.js";
+import {uploadsOf} from "./uploads.js";
 import {
   badge,
   button,
@@ -28,17 +29,19 @@ import {
  */
 function dropZone(collection, area) {
   const uploads = uploadsOf(collection);
+  /** @param {Promise<import("./uploads.js").Upload[]>} found */
+  const add = (found) => found.then(uploads.add, (error) => toast("bad", messageOf(error)));
   /**
    * @param {string} label
    * @param {Attributes} attributes
    */
   function picker(label, attributes) {
-    const onchange = () => {
-      uploads.add(pickedFiles(input.files));
-      input.value = "";
-    };
-    const input = h("input", { type: "file", hidden: true, onchange, ...attributes });
-    return [input, button(label, () => input.click())];
+      const onchange = () => {
+          add(pickedFiles(collection, input.files));
+          input.value = "";
+      };
+      const input = h("input", { type : "file", hidden : true, onchange, ...attributes });
+      return [ input, button(label, () => input.click()) ];
   }
   const zone = h(
     "div.drop",
@@ -65,7 +68,7 @@ function dropZone(collection, area) {
   area.addEventListener("drop", (event) => {
     event.preventDefault();
     zone.classList.remove("over");
-    droppedFiles(event.dataTransfer).then(uploads.add, (error) => toast("bad", messageOf(error)));
+    add(droppedFiles(collection, event.dataTransfer));
   });
   return [zone, uploads.element];
 }

@@ -65,7 +65,7 @@ static const struct operation sources[] = {
       .handler = &get_sync_handler },
 };
 
-extern const struct handler mirror_documents_handler;
+extern const struct handler mirror_documents_handler, select_files_handler;
 
 static const struct operation documents[] = {
     /* documents and questions */
@@ -102,6 +102,8 @@ static const struct operation documents[] = {
       OPTIONS_READ | OPTION_TENANT, READS, .handler = &show_document_handler },
     { "put_file", "PUT", "/v1/collections/{c}/files/{id}", NEEDS_WRITE, OPTION_TIMEOUT,
       SLOW | REPEATABLE, .handler = &put_file_handler, .route = rest_put_file },
+    { "select_files", "POST", "/v1/collections/{c}/documents/select", NEEDS_WRITE, OPTION_TIMEOUT,
+      READS | SLOW, .handler = &select_files_handler },
     { "get_file", "GET", "/v1/collections/{c}/files/{id}", NEEDS_READ, OPTIONS_READ | OPTION_TENANT,
       READS | SLOW, .handler = &get_file_handler, .route = rest_get_file, .form = ROUTE_BARE },
     { "get_page", "GET", "/v1/collections/{c}/files/{id}/pages/{page}", NEEDS_READ,

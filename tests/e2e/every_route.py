@@ -350,6 +350,10 @@ MODEL_REQUESTS = {
         "/v1/collections/docs/documents/mirror",
         {"set": "s", "documents": [{"id": "s/1", "text": "A record."}], "keep": ["s/2"],
          "from": "s", "before": "t", "more": False}),
+    "POST /v1/collections/{c}/documents/select": (
+        "/v1/collections/docs/documents/select",
+        {"entries": [{"path": "a/b.txt", "data": "eA=="}, {"path": "a/c/"}],
+         "ignore_files": [{"path": ".gitignore", "data": "Yw=="}]}),
     "POST /v1/collections/{c}/documents/delete": ("/v1/collections/docs/documents/delete",
                                                   {"documents": ["a", "c"]}),
     "POST /v1/collections/{c}/documents/erase": ("/v1/collections/docs/documents/erase",

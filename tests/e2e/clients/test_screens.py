@@ -294,6 +294,9 @@ def test_each_file_of_a_folder_is_stored_or_has_a_reason(server: Shoald, visit: 
     folder = tmp_path / "boat"
     for name, content in {"hours.md": DOCUMENTS["hours.md"], "deep/fuel.md": DOCUMENTS["fuel.md"],
                           ".git/config": "[core]", "hours.md~": "An old copy.",
+                          ".gitignore": "out/\n", "deep/out/a.md": "A build.", "prod.env": "A=b",
+                          "deep/.shoalignore": "pay.md\n", "deep/pay.md": "Ann earns little.",
+                          "app.ini": "password = madeup1\n",
                           "broken.pdf": "%PDF-1.4\n"}.items():
         (folder / name).parent.mkdir(parents=True, exist_ok=True)
         (folder / name).write_text(content)
@@ -311,10 +314,13 @@ def test_each_file_of_a_folder_is_stored_or_has_a_reason(server: Shoald, visit: 
     else:
         choose(page, "Choose a folder", folder)
     uploads = page.get_by_role("region", name="Uploads")
-    expect(uploads.get_by_role("heading")).to_have_text("3 stored, 1 failed, 2 left out")
-    for name, told in {"broken.pdf": r"Failed.*PDF", "both.zip": r"inner\.pdf", ".git": "hidden",
-                       "hours.md~": "editor's copy"}.items():
+    expect(uploads.get_by_role("heading")).to_have_text("3 stored, 1 failed, 8 left out")
+    for name, told in {"broken.pdf": r"Failed.*PDF", "both.zip": r"inner\.pdf",
+                       "hours.md~": "editor's copy", "deep/out": "gitignore", "app.ini": "secrets",
+                       "deep/pay.md": "shoalignore", "prod.env": "secrets",
+                       ".gitignore": "hidden"}.items():
         expect(uploads.locator("li", has_text=f"boat/{name}")).to_contain_text(re.compile(told))
+    expect(uploads.get_by_text("boat/.git", exact=True)).to_be_visible()
     names = page.locator("td .link")
     expect(names).to_have_text(["boat/both.zip", "boat/deep/fuel.md", "boat/hours.md"])
     expect(page.get_by_role("row", name="both.zip")).to_contain_text("1 warning")
