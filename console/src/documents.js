@@ -3,13 +3,13 @@ import { call, path, tenantQuery } from "./api.js";
 import { deleteCollection, may, noDocuments } from "./collections.js";
 import { forgetConversations } from "./conversations.js";
 import { fill, h, icon } from "./dom.js";
-import {droppedFiles, pickedFiles} from "./folders.js";
+import { droppedFiles, pickedFiles } from "./folders.js";
 import { bytes, count, date, number, readersOf } from "./format.js";
 import { listByName, nameInput } from "./names.js";
 import { splitWithReader } from "./reader.js";
 import { remember } from "./route.js";
 import { syncNote } from "./sources.js";
-import {uploadsOf} from "./uploads.js";
+import { uploadsOf } from "./uploads.js";
 import {
   badge,
   button,
@@ -36,12 +36,12 @@ function dropZone(collection, area) {
    * @param {Attributes} attributes
    */
   function picker(label, attributes) {
-      const onchange = () => {
-          add(pickedFiles(collection, input.files));
-          input.value = "";
-      };
-      const input = h("input", { type : "file", hidden : true, onchange, ...attributes });
-      return [ input, button(label, () => input.click()) ];
+    const onchange = () => {
+      add(pickedFiles(collection, input.files));
+      input.value = "";
+    };
+    const input = h("input", { type: "file", hidden: true, onchange, ...attributes });
+    return [input, button(label, () => input.click())];
   }
   const zone = h(
     "div.drop",
