@@ -281,7 +281,7 @@ static bool has_private_key(struct slice text)
 
 const char *secret_in_bytes(struct slice bytes)
 {
-    char room[SECRET_BYTES_MAX];
+    char room[SECRET_BYTES_MAX] = "";
     size_t len = 0;
     if (bytes.len > sizeof(room)) {
         return NULL;
