@@ -1,7 +1,9 @@
 #include "extract/html_parts.h"
 
 #include "base/scan.h"
+#include "base/scope.h"
 #include "extract/extract.h"
+#include "extract/html_scan.h"
 
 #include <ctype.h>
 
@@ -25,6 +27,7 @@ struct html_page {
     struct slice rest;
     struct tag open[OPEN_MAX]; /* outermost first */
     size_t open_len;
+    struct slice styles;
     struct slice title; /* elements as they stand in the page */
     struct slice metas[METAS_MAX];
     size_t metas_len;
@@ -192,6 +195,7 @@ static void cut(struct html_page *page)
     const size_t lines = lines_count_ends(buf_slice(out));
     part_writer__cut(page->parts, false);
     page->parts->line += (uint32_t)lines;
+    buf_append_slice(out, page->styles);
     buf_append_slice(out, page->title);
     for (size_t i = 0; i < page->metas_len; i++) {
         buf_append_slice(out, page->metas[i]);
@@ -295,21 +299,25 @@ static void put_element(struct html_page *page, const struct tag *tag)
     put_tag(&page->parts->text, tag->source);
 }
 
-void html_parts__put(struct part_writer *p, struct slice html)
+bool html_parts__put(struct part_writer *p, struct slice html)
 {
     struct html_page page = { .parts = p, .rest = html };
     struct tag tag;
     if (html.len <= PARTS_PIECE_BYTES) {
         buf_append_slice(&p->text, html);
-        return;
+        return true;
     }
+    SCOPED(buf_release) struct buf styles = buf_make(HTML_SCAN_STYLES_BYTES_MAX);
+    html_scan__styles(html, NULL, NULL, &styles);
+    page.styles = styles.failed == SHOAL_OK ? buf_slice(&styles) : SLICE_LIT("");
+    buf_append_slice(&p->text, page.styles);
     while (page.rest.len > 0 && p->failed == SHOAL_OK) {
         const char *angle = memchr(page.rest.data, '<', page.rest.len);
         size_t len = angle == NULL ? page.rest.len : (size_t)(angle - page.rest.data);
         put_text(&page, slice_make(page.rest.data, len));
         page.rest = line_from(page.rest, len);
         if (angle == NULL) {
-            return;
+            break;
         }
         if (line_begins(page.rest, "<!--")) {
             const struct slice before = page.rest;
@@ -322,4 +330,5 @@ void html_parts__put(struct part_writer *p, struct slice html)
             page.rest = line_from(page.rest, 1);
         }
     }
+    return styles.failed == SHOAL_OK;
 }

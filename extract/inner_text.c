@@ -73,10 +73,10 @@ enum shoal_err inner_text__put(struct parted_blocks *out, struct slice text,
     pieces.type = "";
     text_parts__init(&lines);
     lines.is_markdown = format == DOCUMENT_MARKDOWN;
-    if (format == DOCUMENT_HTML) {
-        html_parts__put(&pieces, text);
-    } else {
+    if (format != DOCUMENT_HTML) {
         text_parts__put(&lines, &pieces, text);
+    } else if (!html_parts__put(&pieces, text) && pieces.failed == SHOAL_OK) {
+        (void)err_set(why, SHOAL_OK, HTML_STYLES_WARNING);
     }
     part_writer__cut(&pieces, true);
     const enum shoal_err rc = pieces.failed;

@@ -9,6 +9,7 @@
 #include "extract/warnings.h"
 #include "text/clean.h"
 #include "text/encoded.h"
+#include "text/parse/html.h"
 #include "text/parse/table_writer.h"
 
 #include <math.h>
@@ -617,6 +618,8 @@ static void put_inner_text(struct markup *m, enum document_format format, struct
     const enum shoal_err rc = inner_text__put(&m->blocks, text, format, m->inner, &why);
     if (rc == SHOAL_ETOOBIG) {
         markup_warn(m, "some text is not read: %s", err_why(&why, rc));
+    } else if (rc == SHOAL_OK && why.text[0] != '\0') {
+        markup_warn(m, "%s", why.text);
     } else {
         markup_fail(m, rc);
     }
@@ -633,7 +636,9 @@ static void put_text(struct markup *m, enum document_format format, const char *
     m->parts.type = type;
     m->lines.is_markdown = format == DOCUMENT_MARKDOWN;
     if (format == DOCUMENT_HTML) {
-        html_parts__put(&m->parts, text);
+        if (!html_parts__put(&m->parts, text)) {
+            markup_warn(m, HTML_STYLES_WARNING);
+        }
         buf_append_char(&m->parts.text, '\n');
     } else {
         text_parts__put(&m->lines, &m->parts, text);

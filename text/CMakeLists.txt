@@ -11,6 +11,7 @@ shoal_hot_files(chunk/unit.c encoded.c place.c)
 
 add_library(shoal_text_parse STATIC ${parsers})
 shoal_optimise(shoal_text_parse COLD)
+shoal_hot_files(parse/css.c parse/css_cascade.c parse/css_selector.c parse/html_look.c)
 target_link_libraries(shoal_text_parse
     PRIVATE shoal_flags Shoal::gumbo Shoal::cmark_extensions Shoal::cmark
     PUBLIC shoal_text)

@@ -38,6 +38,20 @@ void styled_append(struct buf *to, unsigned style, struct slice text)
     buf_append_char(to, (char)style);
 }
 
+void styled_strike(struct buf *text, size_t begin)
+{
+    size_t end = begin;
+    for (size_t i = begin; i < text->len; i++) {
+        text->data[end] = text->data[i];
+        end += !is_mark(text->data[i]);
+    }
+    text->len = end;
+    if (end > begin && buf_append(text, (char[]){ STYLED_STRUCK, STYLED_STRUCK }, 2) == SHOAL_OK) {
+        memmove(text->data + begin + 1, text->data + begin, end - begin);
+        text->data[begin] = STYLED_STRUCK;
+    }
+}
+
 static size_t unmarked_len(struct slice text)
 {
     size_t len = 0;

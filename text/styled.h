@@ -22,7 +22,12 @@
 #define STYLED_LOWERED 2u
 #define STYLED_STRUCK 4u
 
+/* What every reader says when it skips hidden text. */
+#define STYLED_HIDDEN_WARNING "text that a viewer does not show is left out"
+
 void styled_append(struct buf *to, unsigned style, struct slice text);
+/* Strikes what has been appended from the offset `begin` on. Other styles in it are lost. */
+void styled_strike(struct buf *text, size_t begin);
 /* Rewrites the text from the offset `begin` on. */
 void styled_resolve(struct buf *text, size_t begin);
 

@@ -276,13 +276,13 @@ static void put_attachment(struct mail *mail, const struct mime_part *part)
 /* --- parts ------------------------------------------------------------------------------------ */
 
 /* HTML with pictures is the first part of a multipart/related. */
-static bool has_table(struct mail *mail, const struct mime_part *part)
+static bool needs_html(struct mail *mail, const struct mime_part *part)
 {
-    return mail_text__has_table(body_of(mail, part->parts_len > 0 ? &part->parts[0] : part));
+    return mail_text__needs_html(body_of(mail, part->parts_len > 0 ? &part->parts[0] : part));
 }
 
-/* Of a text in two forms the plain one, unless it says next to nothing or has lost a table. NULL:
- * it has neither. */
+/* Of a text in two forms the plain one, unless it says next to nothing or has lost a table or a
+ * strike. NULL: it has neither. */
 static const struct mime_part *choose_text(struct mail *mail, const struct mime_part *forms)
 {
     const struct mime_part *plain = NULL;
@@ -299,7 +299,7 @@ static const struct mime_part *choose_text(struct mail *mail, const struct mime_
         return plain == NULL ? other : plain;
     }
     bool is_enough = !line_is_blank(plain->body) && plain->body.len > other->body.len / 50;
-    return is_enough && !has_table(mail, other) ? plain : other;
+    return is_enough && !needs_html(mail, other) ? plain : other;
 }
 
 static void put_leaf(struct mail *mail, const struct mime_part *part, bool wants_texts)

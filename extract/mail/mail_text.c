@@ -51,13 +51,25 @@ static void put_passage(struct markup *out, struct buf *passage, bool is_quoted)
     passage->len = 0;
 }
 
-bool mail_text__has_table(struct slice html)
+static bool strikes(struct slice tag)
 {
+    return line_begins(tag, "<s>") || line_begins(tag, "<s ") || line_begins(tag, "<strike") ||
+           line_begins(tag, "<del>") || line_begins(tag, "<del ");
+}
+
+bool mail_text__needs_html(struct slice html)
+{
+    if (slice_contains(html, "line-through")) {
+        return true;
+    }
     size_t rows = 0;
     size_t cells = 0;
     for (; html.len > 0 && rows < 2; html = line_from(html, 1)) {
         if (html.data[0] != '<') {
             continue;
+        }
+        if (strikes(html)) {
+            return true;
         }
         if (line_begins(html, "<table") || line_begins(html, "</table")) {
             rows = 0;

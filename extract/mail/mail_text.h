@@ -21,8 +21,9 @@ enum mail_wrapping {
  * initialised with MAIL_SIGNATURES_BYTES_MAX, or NULL. */
 void mail_text__write(struct markup *out, struct slice text, enum mail_wrapping wrapping,
                       struct buf *signatures);
-/* Returns whether the HTML has two rows of several cells in one table. The plain form of such a
- * mail has lost them. Tables that only lay out a mail have one column or lie in each other. */
-bool mail_text__has_table(struct slice html);
+/* Returns whether the HTML strikes words out, or has two rows of several cells in one table. The
+ * plain form of such a mail has lost that. Tables that only lay out a mail have one column or lie
+ * in each other. */
+bool mail_text__needs_html(struct slice html);
 
 #endif

@@ -259,10 +259,10 @@ static void put_body(struct msg *m, const char *storage)
         unpack_rtf(buf_slice(&m->stream), &rich);
     }
     const struct slice text = buf_slice(&rich);
-    const bool has_table = mail_text__has_table(text) ||
+    const bool is_richer = mail_text__needs_html(text) ||
                            (kind__is_rtf(text) &&
-                            memmem(text.data, text.len, "\\trowd", 6) != NULL);
-    if (!has_table && read_text(m, storage, MSG_BODY, &m->value)) {
+                            (slice_contains(text, "\\trowd") || slice_contains(text, "\\strike")));
+    if (!is_richer && read_text(m, storage, MSG_BODY, &m->value)) {
         mail_text__write(m->out, buf_slice(&m->value), MAIL_FIXED, NULL);
     } else if (!is_rtf && text.len > 0) {
         markup_html(m->out, text);

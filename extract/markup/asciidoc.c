@@ -4,6 +4,7 @@
 #include "base/scan.h"
 #include "extract/kind.h"
 #include "extract/markup/paragraph.h"
+#include "text/styled.h"
 
 #include <ctype.h>
 #include <stdio.h>
@@ -104,14 +105,30 @@ static size_t marked_len(struct slice text, size_t at, size_t *sign_len)
     return 0;
 }
 
+/* Returns the bytes of a role that strikes the marked text behind it, or 0. */
+static size_t strike_len(struct slice text)
+{
+    const size_t dot = line_begins(line_from(text, 1), ".");
+    return text.data[0] == '[' && line_begins(line_from(text, 1 + dot), "line-through]")
+               ? dot + strlen("[line-through]")
+               : 0;
+}
+
 static void clean_marked(struct slice text, struct buf *out, unsigned depth)
 {
     for (size_t at = 0; at < text.len;) {
         size_t sign;
         bool begins_word = at == 0 || !is_word_char(text, at - 1);
         size_t len = begins_word ? append_link(line_from(text, at), out) : 0;
-        if (len == 0 && depth < MARKED_DEPTH_MAX && (len = marked_len(text, at, &sign)) > 0) {
+        const size_t role = strike_len(line_from(text, at));
+        if (len == 0 && depth < MARKED_DEPTH_MAX && at + role < text.len &&
+            (len = marked_len(text, at + role, &sign)) > 0) {
+            const size_t begin = out->len;
+            at += role;
             clean_marked(slice_make(text.data + at + sign, len - 2 * sign), out, depth + 1);
+            if (role > 0) {
+                styled_strike(out, begin);
+            }
         }
         if (len == 0) {
             buf_append_char(out, text.data[at]);
@@ -124,7 +141,9 @@ static void clean_marked(struct slice text, struct buf *out, unsigned depth)
 static void clean(struct slice text, struct buf *out, void *arg)
 {
     (void)arg;
+    const size_t begin = out->len;
     clean_marked(text, out, 0);
+    styled_resolve(out, begin);
 }
 
 /* --- names for texts -------------------------------------------------------------------------- */

@@ -1,11 +1,13 @@
 /* Books (EPUB): an archive of chapters in XHTML, and a package file that lists them in order. */
 #include "base/mem.h"
 #include "base/scan.h"
+#include "base/scope.h"
 #include "extract/encoding.h"
 #include "extract/kind.h"
 #include "extract/markup/epub_page.h"
 #include "extract/office/office.h"
 #include "extract/xml.h"
+#include "text/parse/css.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -13,10 +15,16 @@
 
 #define ARENA_BYTES_MAX (64u << 20)
 #define CHAPTER_BYTES_MAX (64u << 20)
+#define SHEETS_MAX 16
 
 struct item {
     const char *id;
     const char *part; /* a name in the archive */
+};
+
+struct epub_sheet {
+    const char *part;
+    struct slice rules; /* as css_reduce() leaves them */
 };
 
 struct epub {
@@ -25,6 +33,8 @@ struct epub {
     struct buf items;    /* of struct item: what the book consists of; by id once they are used */
     struct buf order;    /* of const char *: their ids as they are read */
     bool is_locked;
+    struct epub_sheet sheets[SHEETS_MAX]; /* the last ones that were read */
+    size_t sheets_read;
 };
 
 /* --- the package ------------------------------------------------------------------------------ */
@@ -49,9 +59,11 @@ static void open_encryption(void *arg, struct xml *xml, const char *name)
 }
 
 /* "text/chapter%201.xhtml" beside "OEBPS/content.opf". */
-static const char *find_part(struct epub *e, const char *address)
+static const char *find_part(struct epub *e, const char *beside, struct slice target)
 {
-    size_t len = strcspn(address, "#");
+    const struct slice path = line_take(&target, '#');
+    const char *address = path.data;
+    const size_t len = path.len;
     char *part = arena_alloc(&e->arena, len + 1);
     if (part == NULL) {
         return NULL;
@@ -70,7 +82,7 @@ static const char *find_part(struct epub *e, const char *address)
         at++;
     }
     part[at] = '\0';
-    return office__resolve(&e->arena, e->package, part);
+    return office__resolve(&e->arena, beside, part);
 }
 
 static void open_package(void *arg, struct xml *xml, const char *name)
@@ -82,7 +94,7 @@ static void open_package(void *arg, struct xml *xml, const char *name)
         struct item item = { .id = NULL };
         if (id != NULL && address != NULL) {
             item.id = arena_strndup(&e->arena, id, strlen(id));
-            item.part = find_part(e, address);
+            item.part = find_part(e, e->package, slice_from_str(address));
         }
         if (item.id != NULL && item.part != NULL) {
             buf_append(&e->items, &item, sizeof(item));
@@ -132,8 +144,43 @@ static enum shoal_err read_package(struct epub *e, struct zip *zip, struct errbu
 
 /* --- chapters --------------------------------------------------------------------------------- */
 
-static enum shoal_err write_chapter(struct zip *zip, const char *part, struct markup *out,
-                                    struct errbuf *why)
+struct chapter {
+    struct epub *book;
+    struct zip *zip;
+    const char *part;
+    struct markup *out;
+};
+
+static bool find_sheet(void *arg, struct slice address, struct slice *out)
+{
+    const struct chapter *c = arg;
+    struct epub *e = c->book;
+    struct epub_sheet sheet = { .part = find_part(e, c->part, address) };
+    if (sheet.part == NULL || !zip__has(c->zip, sheet.part)) {
+        return false;
+    }
+    for (size_t i = 0; i < SHEETS_MAX && i < e->sheets_read; i++) {
+        if (strcmp(e->sheets[i].part, sheet.part) == 0) {
+            *out = e->sheets[i].rules;
+            return true;
+        }
+    }
+    SCOPED(buf_release) struct buf bytes = buf_make(CHAPTER_BYTES_MAX);
+    SCOPED(buf_release) struct buf rules = buf_make(HTML_SCAN_STYLES_BYTES_MAX);
+    const bool is_read = zip__read(c->zip, sheet.part, &bytes, NULL) == SHOAL_OK;
+    const bool has_mark = slice_begins(buf_slice(&bytes), "\xEF\xBB\xBF");
+    css_reduce(line_from(buf_slice(&bytes), has_mark ? 3 : 0), &rules);
+    if (!is_read || buf_keep(&rules, &e->arena, &sheet.rules) != SHOAL_OK) {
+        markup_warn(c->out, "%s is not read, so hidden text may be", sheet.part);
+        return false;
+    }
+    e->sheets[e->sheets_read++ % SHEETS_MAX] = sheet;
+    *out = sheet.rules;
+    return true;
+}
+
+static enum shoal_err write_chapter(struct epub *e, struct zip *zip, const char *part,
+                                    struct markup *out, struct errbuf *why)
 {
     struct buf bytes;
     struct buf room;
@@ -150,7 +197,7 @@ static enum shoal_err write_chapter(struct zip *zip, const char *part, struct ma
     if (rc != SHOAL_OK) {
         goto done;
     }
-    epub_page__append(text, &body);
+    epub_page__append(text, find_sheet, &(struct chapter){ e, zip, part, out }, &body);
     rc = body.failed;
     if (rc != SHOAL_OK) {
         goto done;
@@ -182,7 +229,7 @@ static enum shoal_err read_book(struct epub *e, struct zip *zip, struct markup *
                                                     : bsearch(&wanted, e->items.data,
                                                               e->items.len / sizeof(wanted),
                                                               sizeof(wanted), compare_ids);
-        rc = item == NULL ? SHOAL_OK : write_chapter(zip, item->part, out, why);
+        rc = item == NULL ? SHOAL_OK : write_chapter(e, zip, item->part, out, why);
     }
     return rc;
 }

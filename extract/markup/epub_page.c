@@ -14,23 +14,6 @@ static const char *find_tag(struct slice page, const char *tag)
     return NULL;
 }
 
-/* Bytes of the tag at the beginning: a '>' in quotes does not end it. */
-static size_t tag_len(struct slice text)
-{
-    char quote = '\0';
-    for (size_t i = 0; i < text.len; i++) {
-        char c = text.data[i];
-        if (quote != '\0') {
-            quote = c == quote ? '\0' : quote;
-        } else if (c == '"' || c == '\'') {
-            quote = c;
-        } else if (c == '>') {
-            return i + 1;
-        }
-    }
-    return text.len;
-}
-
 static void append_tag(struct slice tag, struct buf *out)
 {
     static const char *const voids[] = {
@@ -58,15 +41,16 @@ static struct slice find_body(struct slice page)
         return page;
     }
     struct slice rest = slice_make(begin, page.len - (size_t)(begin - page.data));
-    size_t len = tag_len(rest);
-    rest = line_from(rest, len);
     const char *end = find_tag(rest, "</body");
     return end == NULL ? rest : slice_make(rest.data, (size_t)(end - rest.data));
 }
 
-void epub_page__append(struct slice page, struct buf *out)
+void epub_page__append(struct slice page, html_sheet_finder *find, void *arg, struct buf *out)
 {
     struct slice rest = find_body(page);
+    if (rest.len > 0) {
+        html_scan__styles(slice_make(page.data, (size_t)(rest.data - page.data)), find, arg, out);
+    }
     while (rest.len > 0) {
         const char *tag = memchr(rest.data, '<', rest.len);
         size_t text = tag == NULL ? rest.len : (size_t)(tag - rest.data);
@@ -77,7 +61,7 @@ void epub_page__append(struct slice page, struct buf *out)
             size_t len = end == NULL ? rest.len : (size_t)(end + 3 - rest.data);
             rest = line_from(rest, len);
         } else if (rest.len > 0) {
-            size_t len = tag_len(rest);
+            size_t len = html_scan__tag_len(rest);
             append_tag(slice_make(rest.data, len), out);
             rest = line_from(rest, len);
         }

@@ -9,8 +9,9 @@
 
 #include "base/buf.h"
 #include "base/slice.h"
+#include "extract/html_scan.h"
 
-/* Appends what stands in the page's body. */
-void epub_page__append(struct slice page, struct buf *out);
+/* Appends the page's styles and its body. */
+void epub_page__append(struct slice page, html_sheet_finder *find, void *arg, struct buf *out);
 
 #endif

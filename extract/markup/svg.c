@@ -1,10 +1,14 @@
-/* SVG: the labels of a drawing, each a paragraph. All else in it is lines and colours. */
+/* SVG: the labels of a drawing, each a paragraph. It has the styles of a web page, so what may hold
+ * text is handed to the reader of HTML. All else in it is lines and colours. */
 #include "base/buf.h"
 #include "base/scan.h"
+#include "base/scope.h"
+#include "extract/html_scan.h"
 #include "extract/kind.h"
-#include "extract/markup/paragraph.h"
+#include "text/parse/css.h"
+#include "text/render_html.h"
 
-#define LABEL_BYTES_MAX (1u << 20)
+#include <stdio.h>
 
 /* Behind the declaration and comments the outermost element is <svg>. */
 bool kind__is_svg(struct slice bytes)
@@ -21,61 +25,75 @@ bool kind__is_svg(struct slice bytes)
     return line_begins(text, "<svg");
 }
 
-/* Appends text with its entities; the reader of HTML knows them, and markup would escape them. */
-static void append_label(struct slice text, struct buf *out)
+/* Takes the tag that *rest begins with, and appends its form in HTML. */
+static void put_tag(struct slice *rest, struct buf *html)
 {
-    static const struct {
-        const char *entity;
-        const char *character;
-    } rows[] = { { "&amp;", "&" },   { "&lt;", "<" },   { "&gt;", ">" },
-                 { "&quot;", "\"" }, { "&apos;", "'" }, { "&#160;", " " } };
-    for (size_t at = 0; at < text.len; at++) {
-        struct slice rest = line_from(text, at);
-        size_t i = 0;
-        while (i < sizeof(rows) / sizeof(rows[0]) && !line_begins(rest, rows[i].entity)) {
-            i++;
-        }
-        if (i < sizeof(rows) / sizeof(rows[0])) {
-            buf_append_str(out, rows[i].character);
-            at += strlen(rows[i].entity) - 1;
-        } else {
-            buf_append_char(out, text.data[at]);
-        }
+    const struct slice tag = slice_make(rest->data, html_scan__tag_len(*rest));
+    const bool is_end = line_begins(tag, "</");
+    struct slice behind = line_from(tag, 1 + (size_t)is_end);
+    behind = line_from(behind, line_begins(behind, "svg:") ? strlen("svg:") : 0);
+    struct slice name = slice_make(behind.data, 0);
+    while (name.len < behind.len && strchr(" \t\r\n/>", name.data[name.len]) == NULL) {
+        name.len++;
+    }
+    behind = line_from(behind, name.len);
+    *rest = line_from(*rest, tag.len);
+    if (tag.len > 2 && tag.data[tag.len - 2] == '/') {
+        buf_append_str(html, line_is_one_of(name, "tspan br") ? " " : "");
+    } else if (!is_end && line_begins(*rest, "</")) {
+        (void)line_take(rest, '>');
+    } else if (!is_end && slice_is(name, "style")) {
+        buf_append_str(html, "<style>");
+        css_reduce(html_scan__until(rest, "</"), html);
+        buf_append_str(html, "</style>");
+    } else if (!is_end && line_is_one_of(name, "script metadata")) {
+        char end[sizeof("</svg:metadata")];
+        (void)snprintf(end, sizeof(end), "</%.*s", (int)(name.data + name.len - tag.data - 1),
+                       tag.data + 1);
+        (void)html_scan__until(rest, end);
+    } else {
+        const char *gap = line_is_one_of(name, "text foreignObject") ? "<hr>"
+                          : slice_is(name, "tspan")                  ? " "
+                                                                     : "";
+        name = line_is_one_of(name, "svg title desc") ? SLICE_LIT("div") : name;
+        buf_printf(html, "%s<%s%.*s%.*s", gap, is_end ? "/" : "", (int)name.len, name.data,
+                   (int)behind.len, behind.data);
     }
 }
 
 enum shoal_err kind__svg(struct slice bytes, struct markup *out, struct errbuf *why)
 {
-    struct slice text = bytes;
-    struct buf label; /* of one <text>, whose words may be elements of their own */
-    size_t labels = 0;
-    buf_init(&label, LABEL_BYTES_MAX);
-    markup_title_file(out);
-    while (text.len > 0) {
-        const char *angle = memchr(text.data, '<', text.len);
-        size_t len = angle == NULL ? text.len : (size_t)(angle - text.data);
-        append_label(slice_make(text.data, len), &label);
-        paragraph__warn_if_cut(out, &label);
-        text = line_from(text, len);
-        const char *skip = line_begins(text, "<style")      ? "</style"
-                           : line_begins(text, "<script")   ? "</script"
-                           : line_begins(text, "<metadata") ? "</metadata"
-                           : line_begins(text, "<!--")      ? "--"
-                                                            : ">";
-        bool is_inner = line_begins(text, "<tspan") || line_begins(text, "</tspan");
-        const char *end = text.len < 4 ? NULL
-                                       : memmem(text.data + 4, text.len - 4, skip, strlen(skip));
-        end = end == NULL ? NULL : memchr(end, '>', (size_t)(text.data + text.len - end));
-        text = line_from(text, end == NULL ? text.len : (size_t)(end - text.data) + 1);
-        if (is_inner) {
-            buf_append_char(&label, ' ');
-        } else if (!line_is_blank(buf_slice(&label))) {
-            markup_paragraph(out, buf_slice(&label));
-            labels++;
+    SCOPED(buf_release) struct buf html = buf_make(8 * bytes.len + 256);
+    bool has_text = false;
+    /* Definitions are drawn only where they are used. No label stands on a known colour. */
+    buf_append_str(&html,
+                   slice_contains(bytes, "use ") ? "" : "<style>defs,symbol{display:none}</style>");
+    buf_append_str(&html, "<div style=position:relative>");
+    for (struct slice rest = bytes; rest.len > 0;) {
+        const char *angle = memchr(rest.data, '<', rest.len);
+        struct slice text = slice_make(rest.data,
+                                       angle == NULL ? rest.len : (size_t)(angle - rest.data));
+        if (text.len > 0) {
+            buf_append_slice(&html, line_is_blank(text) ? SLICE_LIT(" ") : text);
+            rest = line_from(rest, text.len);
+        } else if (line_begins(rest, "<![CDATA[")) {
+            rest = line_from(rest, strlen("<![CDATA["));
+            text = html_scan__until(&rest, "]]>");
+            render_html_text(text, " ", &html);
+        } else if (line_begins(rest, "<!") || line_begins(rest, "<?")) {
+            (void)html_scan__until(&rest, line_begins(rest, "<!--") ? "-->" : ">");
+            rest = line_from(rest, line_indent(rest));
+            rest = line_from(rest, line_begins(rest, "]>") ? 2 : 0); /* of a document type */
+        } else {
+            put_tag(&rest, &html);
         }
-        label.len = is_inner ? label.len : 0;
+        has_text = has_text || !line_is_blank(text);
     }
-    buf_release(&label);
-    return labels > 0 ? SHOAL_OK
-                      : err_set(why, SHOAL_EUNSUPPORTED, "this is an SVG drawing without text");
+    TRY(html.failed);
+    if (!has_text) {
+        return err_set(why, SHOAL_EUNSUPPORTED, "this is an SVG drawing without text");
+    }
+    markup_title_file(out);
+    markup_html(out, buf_slice(&html));
+    return SHOAL_OK;
 }

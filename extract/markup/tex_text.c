@@ -1,6 +1,7 @@
 #include "extract/markup/tex_text.h"
 
 #include "base/scan.h"
+#include "text/styled.h"
 
 #include <assert.h>
 #include <ctype.h>
@@ -206,6 +207,12 @@ static size_t put_command(struct slice text, struct buf *out, unsigned depth)
         }
         return text.len - rest.len;
     }
+    if (line_is_one_of(name, "sout xout st cancel deleted") && line_begins(rest, "{")) {
+        const size_t begin = out->len;
+        clean(next_argument(&rest), out, depth + 1);
+        styled_strike(out, begin);
+        return text.len - rest.len;
+    }
     if (slice_is(name, "href") || slice_is(name, "footnote") || slice_is(name, "textcolor")) {
         struct slice first = next_argument(&rest);
         struct slice shown = slice_is(name, "footnote") ? slice_make("", 0) : next_argument(&rest);
@@ -265,5 +272,7 @@ static void clean(struct slice text, struct buf *out, unsigned depth)
 void tex__clean(struct slice text, struct buf *out, void *arg)
 {
     (void)arg;
+    const size_t begin = out->len;
     clean(text, out, 0);
+    styled_resolve(out, begin);
 }

@@ -35,9 +35,11 @@ static void test_open_elements_go_on(void **state)
     assert_int_equal(convert(&c, "a.html", NULL, buf_slice(&html)), SHOAL_OK);
     assert_non_null(buf_cstr(&c.text));
     assert_true(c.parts > 2);
-    assert_begins(last_part(&c), "<title>T</title><meta name=author content=A><html lang=en><body>"
-                                 "<main class='x>y'><h1>One</h1>\n<h2>Two</h2>\n<ul><li>an item");
-    assert_null(strstr(c.text.data, "script"));
+    assert_begins(
+        last_part(&c),
+        "<script></script><title>T</title><meta name=author content=A><html lang=en><body>"
+        "<main class='x>y'><h1>One</h1>\n<h2>Two</h2>\n<ul><li>an item");
+    assert_null(strstr(c.text.data, "if (a<b)"));
     buf_release(&c.text);
     buf_release(&html);
 }

@@ -100,9 +100,11 @@ static void test_most_of_the_prose_is_never_left_out(void **state)
 {
     (void)state;
     static const struct page pages[] = {
-        { "<p>Loading</p><div hidden>" PROSE "<p hidden>Error</p></div><p hidden>Retry</p>",
+        { "<p>Loading</p><div hidden>" PROSE "<p hidden>Error</p></div><p hidden>Retry</p>"
+          "<script>show()</script>",
           { "Loading" },
           { "Error", "Retry" } },
+        { PROSE "<div hidden>" PROSE PROSE "No script shows it.</div>", { NULL }, { "script" } },
         { "<noscript>" PROSE "</noscript><nav><p>Home</p></nav>", { NULL }, { "Home" } },
         { "<div class=has-nav><main>Boats</main></div>" PROSE, { "Boats" }, { NULL } },
         { "<main>Welcome</main><div>" PROSE "</div>", { "Welcome" }, { NULL } },
@@ -146,7 +148,7 @@ static void test_a_loss_over_a_quarter_is_told(void **state)
     static const struct row rows[] = {
         { PROSE PROSE "<div hidden>" PROSE "</div>", "33 % " },
         { "<main>" PROSE PROSE "</main>" PROSE, "33 % " },
-        { PROSE PROSE PROSE PROSE "<div hidden>" PROSE "</div>", "" },
+        { PROSE PROSE PROSE PROSE "<div hidden>" PROSE "</div>", "text " },
         { PROSE "<footer>" PROSE "</footer>", "" },
     };
     for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {

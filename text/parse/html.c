@@ -1,5 +1,7 @@
 #include "text/parse/html.h"
 
+#include "text/styled.h"
+
 #include <strings.h>
 
 /* Text cannot grow by more than this: an invalid byte becomes three, and there are markers. */
@@ -8,6 +10,7 @@
 struct html_job {
     struct parse_heap *heap;
     struct slice source;
+    bool is_page;
     GumboOutput *output;
 };
 
@@ -30,6 +33,7 @@ static void parse(void *arg)
     options.userdata = job->heap;
     options.max_errors = 0;
     job->output = gumbo_parse_with_options(&options, job->source.data, job->source.len);
+    html__mark_look(job->heap, job->output->root, job->is_page);
     html__flatten(job->heap, job->output->root);
     html__unfold(job->heap, job->output->root);
 }
@@ -44,6 +48,8 @@ struct found {
     unsigned bodies;
     bool is_article;   /* says the page */
     bool is_whole;     /* as for html_put() */
+    bool has_script;   /* which may show what is hidden */
+    unsigned unseen;   /* hidden elements around the one under way */
     struct slice host; /* of the page's own address */
     struct html_hosts *hosts;
 };
@@ -93,11 +99,14 @@ static void look_at(const GumboNode *node, struct found *found, struct block_wri
         break;
     case GUMBO_TAG_A: html__count_link(found->hosts, html__attribute(node, "href")); break;
     case GUMBO_TAG_H1:
-        if (found->heading == NULL && !html__is_left_out(node)) {
+        if (found->heading == NULL && found->unseen == 0 && !html__is_left_out(node)) {
             found->heading = node;
         }
         break;
     default: break;
+    }
+    if (found->unseen > 0 && !found->has_script) {
+        return;
     }
     if (strcasecmp(html__attribute(node, "itemprop"), "articleBody") == 0) {
         found->bodies++;
@@ -114,10 +123,13 @@ static void look_through(const GumboNode *node, struct found *found, struct bloc
     if (node->type != GUMBO_NODE_ELEMENT) {
         return;
     }
+    const bool is_unseen = (node->parse_flags & HTML_IS_UNSEEN) != 0;
+    found->unseen += is_unseen;
     look_at(node, found, o);
     for (unsigned i = 0; i < html__children(node); i++) {
         look_through(html__child(node, i), found, o);
     }
+    found->unseen -= is_unseen;
 }
 
 /* Is "Brimwood" the title "Brimwood - Townwiki" without the name of the site? */
@@ -203,6 +215,7 @@ void html__walk_raw(struct html_walk *w, struct slice source, const struct buf *
         found.heading = NULL;
         put_title(w, &found);
         html__walk_children(w, html__child(job.output->root, 1)); /* behind the empty head */
+        w->has_unseen |= html__has_unseen(job.output->root);
         w->stand_ins = outer;
     }
     parse_heap__release(&heap);
@@ -230,7 +243,7 @@ enum shoal_err html_put(struct slice source, bool is_whole, struct block_writer 
     struct parse_heap heap;
     struct html_hosts hosts = { .len = 0 };
     struct found found = { .is_whole = is_whole, .hosts = &hosts };
-    struct html_job job = { .heap = &heap, .source = source };
+    struct html_job job = { .heap = &heap, .source = source, .is_page = true };
     parse_heap__init(&heap, source.len);
     enum shoal_err rc = parse_heap__run(&heap, parse, &job);
     if (rc == SHOAL_ETOOBIG) {
@@ -239,6 +252,7 @@ enum shoal_err html_put(struct slice source, bool is_whole, struct block_writer 
     if (rc != SHOAL_OK) {
         goto done;
     }
+    found.has_script = (job.output->root->parse_flags & HTML_HAS_SCRIPT) != 0;
     look_through(job.output->root, &found, o);
     const GumboNode *content = job.output->root;
     if (!found.is_whole) {
@@ -247,6 +261,11 @@ enum shoal_err html_put(struct slice source, bool is_whole, struct block_writer 
         if (rc != SHOAL_OK) {
             goto done;
         }
+    }
+    if (job.output->root->parse_flags & HTML_LACKS_STYLES) {
+        (void)err_set(why, SHOAL_OK, HTML_STYLES_WARNING);
+    } else if (why != NULL && why->text[0] == '\0' && html__has_unseen(content)) {
+        (void)err_set(why, SHOAL_OK, STYLED_HIDDEN_WARNING);
     }
     rc = walk(content, &found, o);
 done:

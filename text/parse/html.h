@@ -1,6 +1,7 @@
 /* HTML: a tree of elements to headings and blocks. Private to the room.
  *
  *   html.c          parses, and finds where the content is
+ *   html_look.c     marks what its styles hide, strike or raise, with css.h
  *   html_flatten.c  bounds the depth of the tree
  *   html_fold.c     unfolds what a click would show
  *   html_walk.c     goes through the content and puts blocks together
@@ -22,14 +23,24 @@
 #include <gumbo.h>
 #include <stdbool.h>
 #include <stddef.h>
+#include <string.h>
 
 /* Puts what the source says into the writer. is_whole: it is no page of the web, so nothing stands
- * beside its content. SHOAL_ENOMEM; SHOAL_ETOOBIG too large to parse. */
+ * beside its content. SHOAL_ENOMEM; SHOAL_ETOOBIG too large to parse. After success `why` may have
+ * a warning. */
 SHOAL_MUST_CHECK enum shoal_err html_put(struct slice source, bool is_whole, struct block_writer *o,
                                          struct errbuf *why);
 
 #define HTML_HOSTS_MAX 64
-#define HTML_IS_KEPT (1 << 12) /* in parse_flags: it is content, whatever hides it */
+#define HTML_STYLES_WARNING "its style sheets are too large, so hidden text may be read"
+
+/* Bits of a node's parse_flags. */
+#define HTML_IS_KEPT (1 << 12)      /* It is content, whatever hides it. */
+#define HTML_IS_UNSEEN (1 << 13)    /* A viewer shows nothing of this element or text. */
+#define HTML_SHOWS_TEXT (1 << 14)   /* only for html_look.c */
+#define HTML_HAS_SCRIPT (1 << 15)   /* of the root */
+#define HTML_LACKS_STYLES (1 << 16) /* of the root: not all rules were applied */
+#define HTML_STYLE_SHIFT 17         /* The element's style (styled.h) stands above. */
 
 /* --- within these files --------------------------------------------------------------------- */
 
@@ -64,6 +75,7 @@ struct html_walk {
     unsigned pre;                /* > 0: white space stands */
     bool is_placed;              /* the HTML's own lines are not those of the file */
     bool is_markdown;            /* each <br> ends a line of the source */
+    bool has_unseen;             /* raw HTML had text that a viewer does not show */
     struct place place;          /* of the text under way */
     enum shoal_err failed;       /* of buffers that are gone */
 };
@@ -138,6 +150,10 @@ void html__table(struct html_walk *w, const GumboNode *table);
 /* The text to come begins with this node. */
 void html__place(struct html_walk *w, const GumboNode *node);
 
+/* Sets the flags that the styles give. A text that is not `is_page` stands on an unknown
+ * background. Within parse_heap__run(), before all that changes the tree. */
+void html__mark_look(struct parse_heap *heap, GumboNode *root, bool is_page);
+
 /* Takes what is nested deeper than DOCUMENT_DEPTH_MAX out of what it lies in, so that all that
  * comes later may recurse. Within parse_heap__run(). */
 void html__flatten(struct parse_heap *heap, GumboNode *root);
@@ -150,6 +166,8 @@ void html__unfold(struct parse_heap *heap, GumboNode *root);
 bool html__has_prose(const GumboNode *node);
 /* True for navigation, controls, and what a reader does not see. */
 bool html__is_left_out(const GumboNode *element);
+/* Is text of the content left out because a viewer does not show it? */
+bool html__has_unseen(const GumboNode *node);
 /* Does it begin and end lines? */
 bool html__is_block(const GumboNode *element);
 /* True for what is no text, and for what the page itself declares to be no content. */
@@ -166,11 +184,16 @@ static inline bool html__is(const GumboNode *node, GumboTag tag)
     return node->type == GUMBO_NODE_ELEMENT && node->v.element.tag == tag;
 }
 
-/* Returns "" if the element has no such attribute. */
+/* Returns "" if the element has no such attribute. The parser has put all names in lower case. */
 static inline const char *html__attribute(const GumboNode *element, const char *name)
 {
-    const GumboAttribute *a = gumbo_get_attribute(&element->v.element.attributes, name);
-    return a == NULL ? "" : a->value;
+    for (unsigned i = 0; i < element->v.element.attributes.length; i++) {
+        const GumboAttribute *a = element->v.element.attributes.data[i];
+        if (a->name[0] == name[0] && strcmp(a->name, name) == 0) {
+            return a->value;
+        }
+    }
+    return "";
 }
 
 static inline const GumboNode *html__child(const GumboNode *node, unsigned i)

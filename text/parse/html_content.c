@@ -3,8 +3,9 @@
  * Content is prose: blocks long enough to be sentences, and not made of links. First what is hidden
  * goes, then what stands beside the content by its class (shares, cookies), then all outside the
  * part that the page calls its content, unless replies are there. A step is not taken if it would
- * leave less than half of the prose. From the body the search then goes down as long as one child
- * has nearly all the prose. What it passes by are headers and menus, and its lists of links go.
+ * leave less than half of the prose, but what styles hide stays only if a script may show it. From
+ * the body the search then goes down as long as one child has nearly all the prose. What it passes
+ * by are headers and menus, and its lists of links go.
  *
  * A page with little prose, an index or a form, is left as it is. */
 #include "text/parse/html.h"
@@ -173,7 +174,9 @@ static void drop_marked(struct content_node *parts, bool hidden, size_t least)
     }
     for (size_t i = 0; i < parts[0].end; i = parts[i].text == 0 ? parts[i].end : i + 1) {
         const bool is_marked = hidden ? parts[i].is_hidden : parts[i].is_beside;
-        if (is_marked && (left >= least || (hidden && parts[i].prose == 0))) {
+        const bool is_never_shown = (parts[i].node->parse_flags & HTML_IS_UNSEEN) &&
+                                    !(parts[0].node->parse_flags & HTML_HAS_SCRIPT);
+        if (is_marked && (left >= least || (hidden && (parts[i].prose == 0 || is_never_shown)))) {
             drop(parts, i);
         } else if (is_marked && hidden) {
             parts[i].node->parse_flags |= HTML_IS_KEPT;

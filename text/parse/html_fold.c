@@ -30,12 +30,17 @@ struct text_amount {
 
 static bool has_value(const GumboNode *element, const char *name, const char *value)
 {
-    return strcasecmp(html__attribute(element, name), value) == 0;
+    return line_is(slice_from_str(html__attribute(element, name)), value);
 }
 
 static bool class_mentions(const GumboNode *element, const char *word)
 {
-    return strcasestr(html__attribute(element, "class"), word) != NULL;
+    for (const char *at = html__attribute(element, "class"); *at != '\0'; at++) {
+        if ((*at | 0x20) == word[0] && strncasecmp(at, word, strlen(word)) == 0) {
+            return true;
+        }
+    }
+    return false;
 }
 
 static bool toggles(const GumboNode *element, const char *what)
@@ -97,13 +102,11 @@ static int compare_controls(const void *a, const void *b)
 
 static void show(GumboNode *panel)
 {
-    static const char *const names[] = { "hidden", "aria-hidden", "style" };
-    for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
-        GumboAttribute *a = gumbo_get_attribute(&panel->v.element.attributes, names[i]);
-        if (a != NULL) {
-            a->name = "data-unfolded";
-        }
+    GumboAttribute *a = gumbo_get_attribute(&panel->v.element.attributes, "aria-hidden");
+    if (a != NULL) {
+        a->name = "data-unfolded";
     }
+    panel->parse_flags &= ~(unsigned)HTML_IS_UNSEEN;
 }
 
 static GumboNode *first_text(GumboNode *node)

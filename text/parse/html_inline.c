@@ -295,27 +295,17 @@ void html__raised(struct html_walk *w, const GumboNode *node)
     }
 }
 
-static bool has_property(const char *style, const char *name, const char *value)
-{
-    const char *at = strcasestr(style, name);
-    return at != NULL && memmem(at, strcspn(at, ";"), value, strlen(value)) != NULL;
-}
-
 unsigned html__style(const GumboNode *element)
 {
-    const GumboTag tag = element->v.element.tag;
-    const char *style = html__attribute(element, "style");
-    if (tag == GUMBO_TAG_DEL || tag == GUMBO_TAG_S || tag == GUMBO_TAG_STRIKE ||
-        has_property(style, "text-decoration", "line-through")) {
-        return STYLED_STRUCK;
+    const unsigned style = (unsigned)element->parse_flags >> HTML_STYLE_SHIFT;
+    switch (element->v.element.tag) {
+    case GUMBO_TAG_DEL: /* fall through */
+    case GUMBO_TAG_S:   /* fall through */
+    case GUMBO_TAG_STRIKE: return style | STYLED_STRUCK;
+    case GUMBO_TAG_SUP: return style | STYLED_RAISED;
+    case GUMBO_TAG_SUB: return style | STYLED_LOWERED;
+    default: return style;
     }
-    const bool is_span = tag == GUMBO_TAG_SPAN;
-    if (tag == GUMBO_TAG_SUP || (is_span && has_property(style, "vertical-align", "super"))) {
-        return STYLED_RAISED;
-    }
-    return tag == GUMBO_TAG_SUB || (is_span && has_property(style, "vertical-align", "sub"))
-               ? STYLED_LOWERED
-               : 0;
 }
 
 /* --- words in angle brackets ---------------------------------------------------------------- */

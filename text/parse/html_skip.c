@@ -1,4 +1,5 @@
 #include "base/scan.h"
+#include "text/clean.h"
 #include "text/parse/html.h"
 
 #include <string.h>
@@ -30,16 +31,6 @@ static bool has_class_of_navigation(const char *value)
     return false;
 }
 
-static bool style_hides(const char *value)
-{
-    const char *display = strcasestr(value, "display");
-    const char *visibility = strcasestr(value, "visibility");
-    return (display != NULL &&
-            strncasecmp(display + 7 + strspn(display + 7, " :"), "none", 4) == 0) ||
-           (visibility != NULL &&
-            strncasecmp(visibility + 10 + strspn(visibility + 10, " :"), "hidden", 6) == 0);
-}
-
 /* Buttons that send the page to somebody are links to these. */
 static bool is_share_target(const char *target)
 {
@@ -53,7 +44,7 @@ static bool is_share_target(const char *target)
                                          "whatsapp://",
                                          "mailto:?",
                                          "/sharing/share-offsite" };
-    for (size_t i = 0; i < sizeof(parts) / sizeof(parts[0]); i++) {
+    for (size_t i = 0; i < sizeof(parts) / sizeof(parts[0]) && target[0] != '#'; i++) {
         if (strcasestr(target, parts[i]) != NULL) {
             return true;
         }
@@ -63,22 +54,16 @@ static bool is_share_target(const char *target)
 
 static bool attribute_leaves_out(const GumboAttribute *a)
 {
-    if (strcasecmp(a->name, "href") == 0) {
+    if (strcmp(a->name, "href") == 0) {
         return is_share_target(a->value);
     }
-    if (strcasecmp(a->name, "hidden") == 0) {
-        return true;
-    }
-    if (strcasecmp(a->name, "aria-hidden") == 0) {
+    if (strcmp(a->name, "aria-hidden") == 0) {
         return strcasecmp(a->value, "true") == 0;
     }
-    if (strcasecmp(a->name, "role") == 0) {
+    if (strcmp(a->name, "role") == 0) {
         return WORD_IS_AMONG(slice_from_str(a->value), roles);
     }
-    if (strcasecmp(a->name, "style") == 0) {
-        return style_hides(a->value);
-    }
-    return strcasecmp(a->name, "class") == 0 && has_class_of_navigation(a->value);
+    return strcmp(a->name, "class") == 0 && has_class_of_navigation(a->value);
 }
 
 /* Deeper than `depth` there is prose for certain: forms do not nest so. */
@@ -125,7 +110,7 @@ bool html__is_left_out(const GumboNode *element)
     if (tag == GUMBO_TAG_HTML || tag == GUMBO_TAG_BODY || (element->parse_flags & HTML_IS_KEPT)) {
         return false; /* whatever hides them until a script has run */
     }
-    if (tag_leaves_out(element)) {
+    if ((element->parse_flags & HTML_IS_UNSEEN) || tag_leaves_out(element)) {
         return true;
     }
     for (unsigned i = 0; i < attributes->length; i++) {
@@ -141,6 +126,27 @@ bool html__is_furniture(const GumboNode *element)
     const struct slice role = slice_from_str(html__attribute(element, "role"));
     return (tag_leaves_out(element) && !html__is(element, GUMBO_TAG_NOSCRIPT)) ||
            WORD_IS_AMONG(role, roles) || slice_is(role, "dialog");
+}
+
+/* A hidden formula is read, and what stands in for it is not. */
+static bool has_unseen(const GumboNode *node, bool is_within)
+{
+    is_within |= (node->parse_flags & (HTML_IS_UNSEEN | HTML_IS_KEPT)) == HTML_IS_UNSEEN;
+    if (node->type != GUMBO_NODE_ELEMENT) {
+        return is_within && node->type == GUMBO_NODE_TEXT &&
+               clean_says_something(slice_from_str(node->v.text.text));
+    }
+    for (unsigned i = 0; i < html__children(node); i++) {
+        if (has_unseen(html__child(node, i), is_within)) {
+            return !html__is(node, GUMBO_TAG_MATH) && !html__is_furniture(node);
+        }
+    }
+    return false;
+}
+
+bool html__has_unseen(const GumboNode *node)
+{
+    return has_unseen(node, false);
 }
 
 bool html__is_main(const GumboNode *element)

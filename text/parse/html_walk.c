@@ -334,6 +334,9 @@ void html__walk(struct html_walk *w, const GumboNode *node)
     switch (node->type) {
     case GUMBO_NODE_TEXT: /* fall through */
     case GUMBO_NODE_CDATA:
+        if (node->parse_flags & HTML_IS_UNSEEN) {
+            break;
+        }
         w->breaks = 0;
         if (w->raw.len == 0 && w->flat == 0) {
             html__place(w, node);

@@ -8,6 +8,7 @@
 #include "text/parse/markdown_directives.h"
 #include "text/parse/markdown_math.h"
 #include "text/parse/parse_heap.h"
+#include "text/styled.h"
 
 #include <assert.h>
 #include <cmark-gfm-core-extensions.h>
@@ -17,7 +18,8 @@
 #include <strings.h>
 
 #define LINES_BEFORE 2 /* that cmark reads before the source */
-#define OPTIONS (CMARK_OPT_VALIDATE_UTF8 | CMARK_OPT_FOOTNOTES)
+#define OPTIONS \
+    (CMARK_OPT_VALIDATE_UTF8 | CMARK_OPT_FOOTNOTES | CMARK_OPT_STRIKETHROUGH_DOUBLE_TILDE)
 
 static _Thread_local struct parse_heap *current;
 
@@ -40,14 +42,15 @@ static void mem_given(void *block)
 
 static cmark_mem memory = { mem_zeroed, mem_resized, mem_given };
 
-/* Only this extension: those with marks within a line (strikethrough) keep them in a table that all
- * threads would write. */
-static cmark_syntax_extension *tables;
+/* While cmark parses, it keeps the mark of `strikes` in a table that all threads share. */
+static cmark_syntax_extension *tables, *strikes;
+static pthread_mutex_t parser_lock = PTHREAD_MUTEX_INITIALIZER;
 
-static void find_tables(void)
+static void find_extensions(void)
 {
     cmark_gfm_core_extensions_ensure_registered();
     tables = cmark_find_syntax_extension("table");
+    strikes = cmark_find_syntax_extension("strikethrough");
 }
 
 struct markdown_job {
@@ -242,6 +245,7 @@ static void parse(void *arg)
     struct markdown_job *job = arg;
     cmark_parser *parser = cmark_parser_new_with_mem(OPTIONS, &memory);
     cmark_parser_attach_syntax_extension(parser, tables);
+    cmark_parser_attach_syntax_extension(parser, strikes);
     feed_references(parser, job->prepared);
     cmark_parser_feed(parser, job->prepared.data, job->prepared.len);
     job->root = cmark_parser_finish(parser);
@@ -275,7 +279,7 @@ enum shoal_err markdown__put(struct slice source, struct block_writer *out, stru
     struct buf guarded;
     struct markdown_job job = { .source = source };
     assert(current == NULL);
-    pthread_once(&once, find_tables);
+    pthread_once(&once, find_extensions);
     enum shoal_err rc = prepare(source, &guarded);
     if (rc != SHOAL_OK) {
         buf_release(&guarded);
@@ -284,7 +288,9 @@ enum shoal_err markdown__put(struct slice source, struct block_writer *out, stru
     job.prepared = buf_slice(&guarded);
     parse_heap__init(&heap, source.len);
     current = &heap;
+    pthread_mutex_lock(&parser_lock);
     rc = parse_heap__run(&heap, parse, &job);
+    pthread_mutex_unlock(&parser_lock);
     current = NULL;
     if (rc == SHOAL_OK && !job.is_deep) {
         struct html_walk w = { .writer = out,
@@ -295,6 +301,9 @@ enum shoal_err markdown__put(struct slice source, struct block_writer *out, stru
         html__walk_begin(&w);
         markdown__walk(&w, job.root);
         rc = html__walk_end(&w);
+        if (rc == SHOAL_OK && w.has_unseen) {
+            (void)err_set(why, SHOAL_OK, STYLED_HIDDEN_WARNING);
+        }
     }
     if (job.is_deep) {
         rc = err_set(why, SHOAL_ETOOBIG, "blocks are nested more than %d deep", DOCUMENT_DEPTH_MAX);

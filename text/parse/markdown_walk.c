@@ -158,7 +158,13 @@ static void walk_inline(struct html_walk *w, cmark_node *node)
         put_literals(node, &w->line);
         html__image(w, buf_slice(&w->line));
         break;
-    default: walk_children(w, node);
+    default: {
+        const unsigned outer = w->style;
+        const bool is_struck = strcmp(cmark_node_get_type_string(node), "strikethrough") == 0;
+        w->style |= is_struck ? STYLED_STRUCK : 0;
+        walk_children(w, node);
+        w->style = outer;
+    }
     }
 }
 

@@ -30,7 +30,7 @@
 /* All of *out lies in the arena, or for DOCUMENT_BLOCKS in the source, with the errors of
  * document_decode(). SHOAL_ETOOBIG over a bound; SHOAL_ENOMEM (the arena's ceiling
  * counts). A document without text gives no block and is no error. After success `why` has a
- * warning if much of a web page is left out, and else is as it was. */
+ * warning if hidden text or much of a web page is left out, and else is as it was. */
 SHOAL_MUST_CHECK enum shoal_err document_parse(struct slice source, enum document_format format,
                                                struct arena *arena, struct document *out,
                                                struct errbuf *why);
