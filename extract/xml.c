@@ -207,6 +207,12 @@ void xml__skip(struct xml *xml)
     xml->skipped = xml->depth;
 }
 
+void xml__skip_outer(struct xml *xml, unsigned levels)
+{
+    xml__skip(xml);
+    xml->skipped -= levels < xml->depth ? levels : 0;
+}
+
 void xml__stop(struct xml *xml, enum shoal_err rc)
 {
     if (!xml->is_stopped) {

@@ -48,6 +48,8 @@ long xml__number(const struct xml *xml, const char *name, long if_missing);
 void xml__gather(struct xml *xml, struct buf *to);
 /* Leaves out the element with all in it; close() is not called. */
 void xml__skip(struct xml *xml);
+/* The same for the rest of the element that lies so many levels above. */
+void xml__skip_outer(struct xml *xml, unsigned levels);
 /* Ends the reading: SHOAL_OK for enough. */
 void xml__stop(struct xml *xml, enum shoal_err rc);
 

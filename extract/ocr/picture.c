@@ -1,6 +1,8 @@
 /* Pictures of documents: PNG, JPEG, TIFF and what else Leptonica decodes. Each picture stands in
  * for a page of an empty PDF document, and is read like a scanned one (scan.h). A picture without
  * text is no document. */
+#include "extract/ocr/picture.h"
+
 #include "base/err_cause.h"
 #include "extract/foreign.h"
 #include "extract/kind.h"
@@ -12,11 +14,13 @@
 
 #define PIXELS_MAX 110000000 /* Decoding needs up to eight bytes for each. */
 #define PAGES_MAX 2000       /* Finding a page of a TIFF file takes longer with each one before. */
+#define USUAL_DPI 96         /* of a picture that tells none */
 #define PAGE_POINTS 842.0f   /* the long side of A4 */
 
 struct picture_file {
     struct slice bytes;
     bool is_tiff;
+    struct picture_crop crop;
 };
 
 static bool has_mark(struct slice bytes, size_t at, struct slice mark)
@@ -73,6 +77,30 @@ static float pixel_shape(const PIX *pix)
     return shape > 1.5f && shape < 2.5f ? shape : 1;
 }
 
+/* Returns the pixels that are cut off one side, and leaves one at least. */
+static int cut_off(double crop, double scale, int pixels)
+{
+    return (int)fmin(fmax(round(crop * scale), 0), pixels - 1);
+}
+
+static bool cut(PIX **pix, struct picture_crop c)
+{
+    const int width = tess.pixGetWidth(*pix);
+    const int height = tess.pixGetHeight(*pix);
+    int x_dpi = 0;
+    int y_dpi = 0;
+    (void)tess.pixGetResolution(*pix, &x_dpi, &y_dpi);
+    const double x_scale = c.is_in_cm ? (x_dpi > 1 ? x_dpi : USUAL_DPI) / 2.54 : width;
+    const double y_scale = c.is_in_cm ? (y_dpi > 1 ? y_dpi : USUAL_DPI) / 2.54 : height;
+    const int x = cut_off(c.left, x_scale, width);
+    const int y = cut_off(c.top, y_scale, height);
+    BOX *box = tess.boxCreate(x, y, width - x - cut_off(c.right, x_scale, width - x),
+                              height - y - cut_off(c.bottom, y_scale, height - y));
+    const bool is_cut = cleanup__replace(pix, tess.pixClipRectangle(*pix, box, NULL));
+    tess.boxDestroy(&box);
+    return is_cut;
+}
+
 static enum shoal_err decode(const void *arg, uint32_t number, PIX **out, struct errbuf *why)
 {
     const struct picture_file *f = arg;
@@ -83,7 +111,8 @@ static enum shoal_err decode(const void *arg, uint32_t number, PIX **out, struct
         return err_set(why, SHOAL_EPARSE, "it cannot be decoded");
     }
     const float shape = pixel_shape(*out);
-    const bool is_gray = cleanup__replace(out, tess.pixRemoveAlpha(*out)) &&
+    const bool is_gray = (!picture_crop__cuts(f->crop) || cut(out, f->crop)) &&
+                         cleanup__replace(out, tess.pixRemoveAlpha(*out)) &&
                          cleanup__replace(out, tess.pixConvertTo8(*out, 0));
     return is_gray &&
                    (shape == 1 || cleanup__replace(out, tess.pixScaleGeneral(*out, 1, shape, 0, 0)))
@@ -104,6 +133,16 @@ static enum shoal_err add_page(const struct picture_file *f, uint32_t number,
         return err_set(why, SHOAL_EUNSUPPORTED,
                        "this is a picture of %d x %d pixels, and OCR reads up to %d million",
                        size.width, size.height, PIXELS_MAX / 1000000);
+    }
+    if (picture_crop__cuts(f->crop)) {
+        PIX *shown = NULL;
+        const enum shoal_err rc = decode(f, number, &shown, why);
+        if (rc == SHOAL_OK) {
+            size = (struct picture_size){ .width = tess.pixGetWidth(shown),
+                                          .height = tess.pixGetHeight(shown) };
+        }
+        tess.pixDestroy(&shown);
+        TRY(rc);
     }
     PIX *fax = f->is_tiff && size.bits == 1 ? tess.pixReadMemTiff((const uint8_t *)f->bytes.data,
                                                                   f->bytes.len, (int)number - 1)
@@ -135,7 +174,7 @@ static enum shoal_err convert(const struct picture_file *f, FPDF_DOCUMENT docume
     scan__init(&scan, pages);
     scan.picture = decode;
     scan.picture_arg = f;
-    enum shoal_err rc = pdf__convert(document, &scan, out, why);
+    enum shoal_err rc = pdf__convert(document, SLICE_LIT(""), &scan, out, why);
     if (rc == SHOAL_EPARSE) {
         rc = err_pass(why, &scan.last_warning);
     }
@@ -145,7 +184,13 @@ static enum shoal_err convert(const struct picture_file *f, FPDF_DOCUMENT docume
 
 enum shoal_err kind__picture(struct slice bytes, struct markup *out, struct errbuf *why)
 {
-    const struct picture_file f = { .bytes = bytes, .is_tiff = is_tiff(bytes) };
+    return picture__convert(bytes, (struct picture_crop){ .is_in_cm = false }, out, why);
+}
+
+enum shoal_err picture__convert(struct slice bytes, struct picture_crop crop, struct markup *out,
+                                struct errbuf *why)
+{
+    const struct picture_file f = { .bytes = bytes, .is_tiff = is_tiff(bytes), .crop = crop };
     const char *what = foreign_name(bytes) != NULL ? foreign_name(bytes) : "an image";
     const char *obstacle = ocr_obstacle();
     if (obstacle != NULL) {

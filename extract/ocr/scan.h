@@ -55,7 +55,8 @@ SHOAL_MUST_CHECK enum shoal_err scan__read(struct scan *scan, FPDF_PAGE pdfium,
 void pdf__start(void);
 SHOAL_MUST_CHECK enum shoal_err pdf__open(struct slice bytes, FPDF_DOCUMENT *out,
                                           struct errbuf *why);
-SHOAL_MUST_CHECK enum shoal_err pdf__convert(FPDF_DOCUMENT document, struct scan *scan,
-                                             struct markup *out, struct errbuf *why);
+SHOAL_MUST_CHECK enum shoal_err pdf__convert(FPDF_DOCUMENT document, struct slice bytes,
+                                             struct scan *scan, struct markup *out,
+                                             struct errbuf *why);
 
 #endif

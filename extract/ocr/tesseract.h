@@ -66,6 +66,7 @@ enum { PIX_SRC = 0xC, L_SELECT_IF_BOTH = 6, L_SELECT_IF_LTE = 3 };
     X(int, pixGetResolution, const PIX *, int *x_dpi, int *y_dpi)                                 \
     X(int, pixGetRankValue, PIX *, int step, float rank, uint32_t *value)                         \
     X(int, pixEndianByteSwap, PIX *)                                                              \
+    X(PIX *, pixClipRectangle, PIX *, BOX *, BOX **clipped)                                       \
     X(PIX *, pixRemoveAlpha, PIX *)                                                               \
     X(PIX *, pixConvertTo8, PIX *, int keeps_palette)                                             \
     X(PIX *, pixInvert, PIX *into, PIX *)                                                         \

@@ -209,6 +209,7 @@ static uint32_t put_letters(struct doc *d, struct doc_reading *r, uint32_t at, s
     if (open_instruction(r) != NULL) {
         letter__append_utf16(&r->instructions, units);
     } else {
+        run__warn_if_hidden(d->flow.out, run.format, units);
         run__append_utf16(&r->paragraph.text, run.format, units);
     }
     r->paragraph.bold += (run.format & RUN_BOLD) != 0 ? r->paragraph.text.len - before : 0;

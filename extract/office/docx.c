@@ -65,6 +65,8 @@ struct docx {
     bool is_page_due; /* it began within the block under way */
     bool has_text;
     double drawing_cm2; /* of the last drawing */
+    struct drawing_state drawing;
+    const struct office_link *picture; /* under way; may be NULL */
     struct pasted_pictures pictures;
 };
 
@@ -80,6 +82,7 @@ static bool is_left_out(const char *name)
 /* --- notes, headers and footers --------------------------------------------------------------- */
 
 struct note_reading {
+    struct markup *out;
     struct arena *arena;
     struct docx_run run;
     struct buf text;
@@ -108,7 +111,7 @@ static void open_in_notes(void *arg, struct xml *xml, const char *name)
 static void read_in_notes(void *arg, struct slice text)
 {
     struct note_reading *r = arg;
-    docx_run__text(&r->run, text, &r->text);
+    docx_run__text(&r->run, text, &r->text, r->out);
 }
 
 static void close_in_notes(void *arg, const char *name)
@@ -136,6 +139,7 @@ static enum shoal_err read_side_part(struct docx *d, struct zip *zip, const char
     const struct xml_reader reader = {
         .open = open_in_notes, .text = read_in_notes, .close = close_in_notes, .arg = r
     };
+    r->out = d->flow.out;
     r->arena = &d->arena;
     r->run.styles = &d->styles;
     buf_init(&r->text, WORD_TEXT_BYTES_MAX);
@@ -414,20 +418,43 @@ static double styled_centimetres(struct xml *xml, const char *property)
     return found == NULL ? 0 : pasted__length(found + strlen(property));
 }
 
-/* A drawing tells its size before what it holds. */
+static void end_picture(struct docx *d)
+{
+    if (d->picture != NULL) {
+        pasted__add(&d->pictures, d->picture->target, d->drawing_cm2);
+        d->picture = NULL;
+    }
+}
+
+/* A drawing tells its size before what it holds, and a picture its crop behind its name. */
 static void note_picture(struct docx *d, struct xml *xml, const char *name)
 {
     if (strcmp(name, "wp:extent") == 0) {
+        end_picture(d);
         d->drawing_cm2 = pasted__extent(xml);
     } else if (strcmp(name, "?:shape") == 0) {
+        end_picture(d);
         d->drawing_cm2 = styled_centimetres(xml, "width:") * styled_centimetres(xml, "height:");
     } else if (strcmp(name, "a:blip") == 0 || strcmp(name, "?:imagedata") == 0) {
-        const struct office_link *link = office__link(
-            &d->links, xml__get(xml, name[0] == 'a' ? "r:embed" : "r:id"));
-        if (link != NULL && (d->run.format & RUN_HIDDEN) == 0) {
-            pasted__add(&d->pictures, link->target, d->drawing_cm2);
-        }
+        end_picture(d);
+        d->picture = office__link(&d->links, xml__get(xml, name[0] == 'a' ? "r:embed" : "r:id"));
     }
+    pasted__open_crop(&d->pictures, xml, name);
+}
+
+/* Skips a drawing in a hidden run, and a shape that is hidden itself. */
+static bool skip_hidden(struct docx *d, struct xml *xml, const char *name)
+{
+    const struct slice style = slice_from_str(name[0] == '?' ? xml__get(xml, "style") : NULL);
+    const bool is_in_hidden_run = (d->run.format & RUN_HIDDEN) != 0 &&
+                                  line_is_one_of(slice_from_str(name),
+                                                 "w:drawing w:pict a:blip ?:imagedata");
+    if (is_in_hidden_run || slice_contains(style, "visibility:hidden")) {
+        xml__skip(xml);
+        markup_warn(d->flow.out, STYLED_HIDDEN_WARNING);
+        return true;
+    }
+    return office_drawing__skip_hidden(&d->drawing, xml, name, d->flow.out);
 }
 
 /* Stands before the paragraph that it hangs in. False for what is no drawing. */
@@ -513,7 +540,8 @@ static void open_element(void *arg, struct xml *xml, const char *name)
         write_chunk(d, office__link(&d->links, xml__get(xml, "r:id")));
     } else if (strcmp(name, "w:t") == 0 || strcmp(name, "m:t") == 0) {
         d->run.in_text = true;
-    } else if (open_in_table(d, xml, name) || open_drawing(d, xml, name) || p == NULL) {
+    } else if (skip_hidden(d, xml, name) || open_in_table(d, xml, name) ||
+               open_drawing(d, xml, name) || p == NULL) {
         return;
     } else if (strncmp(name, "m:", 2) == 0) {
         write_sign(p, name, true);
@@ -531,7 +559,7 @@ static void read_text(void *arg, struct slice text)
     if (d->depth > 0) {
         struct word_paragraph *p = &d->paragraphs[d->depth - 1].content;
         const size_t before = p->text.len;
-        docx_run__text(&d->run, text, &p->text);
+        docx_run__text(&d->run, text, &p->text, d->flow.out);
         p->bold += (d->run.format & RUN_EMPHASIS) != 0 ? p->text.len - before : 0;
         p->look |= d->run.format & RUN_EMPHASIS;
     }
@@ -543,6 +571,9 @@ static void close_element(void *arg, const char *name)
     struct docx_paragraph *p = d->depth == 0 ? NULL : &d->paragraphs[d->depth - 1];
     if (p != NULL) {
         docx_run__close(&d->run, name, &p->content.text);
+    }
+    if (d->picture != NULL && strcmp(name, "w:r") == 0) {
+        end_picture(d);
     }
     if (strcmp(name, "w:p") == 0) {
         end_paragraph(d);

@@ -78,9 +78,11 @@ void docx_run__open(struct docx_run *run, struct xml *xml, const char *name, str
     }
 }
 
-void docx_run__text(const struct docx_run *run, struct slice text, struct buf *to)
+void docx_run__text(const struct docx_run *run, struct slice text, struct buf *to,
+                    struct markup *out)
 {
     if (run->in_text) {
+        run__warn_if_hidden(out, run->format, text);
         run__append(to, run->format, text);
     }
 }

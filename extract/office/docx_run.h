@@ -20,7 +20,8 @@ struct docx_run {
 void docx_run__begin(struct docx_run *run, struct run_style inherited);
 /* For the functions of an xml_reader. Each appends what the run says. */
 void docx_run__open(struct docx_run *run, struct xml *xml, const char *name, struct buf *to);
-void docx_run__text(const struct docx_run *run, struct slice text, struct buf *to);
+void docx_run__text(const struct docx_run *run, struct slice text, struct buf *to,
+                    struct markup *out);
 void docx_run__close(struct docx_run *run, const char *name, struct buf *to);
 
 #endif

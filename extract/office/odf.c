@@ -300,6 +300,7 @@ static void open_in_slide(struct odf *o, struct xml *xml, const char *name)
     if (strcmp(name, "draw:page") == 0) {
         o->page++;
         if (odf_styles__find(&o->styles, xml__get(xml, "draw:style-name")).is_hidden) {
+            markup_warn_page(o->out, o->page, STYLED_HIDDEN_WARNING);
             xml__skip(xml);
         }
     } else if (strcmp(name, "presentation:notes") == 0) {
@@ -325,20 +326,17 @@ static bool is_left_out(const char *name)
         "presentation:header-decl");
 }
 
-static bool is_hidden(struct xml *xml, const char *name)
-{
-    return (strcmp(name, "text:section") == 0 || strcmp(name, "text:hidden-text") == 0) &&
-           (xml__is(xml, "text:display", "none") || xml__is(xml, "text:is-hidden", "true"));
-}
-
 static void open_element(void *arg, struct xml *xml, const char *name)
 {
     struct odf *o = arg;
+    if (odf_styles__skip_hidden(&o->styles, xml, name)) {
+        return;
+    }
     if (!o->in_margin) {
-        pasted__open_odf(&o->pictures, xml, name);
+        pasted__open_odf(&o->pictures, &o->styles, xml, name);
     }
     o->embedded += strcmp(name, "draw:object") == 0 || strcmp(name, "draw:object-ole") == 0;
-    if (is_left_out(name) || is_hidden(xml, name)) {
+    if (is_left_out(name)) {
         xml__skip(xml);
     } else if (o->rc != SHOAL_OK || !markup_is_wanted(o->out)) {
         xml__stop(xml, o->rc);
@@ -495,6 +493,9 @@ enum shoal_err kind__odf(struct slice bytes, struct markup *out, struct errbuf *
     enum shoal_err rc = zip__open(bytes, &zip, why);
     rc = rc == SHOAL_OK ? zip__open(bytes, &o->files, why) : rc;
     rc = rc == SHOAL_OK ? read_parts(o, zip, why) : rc;
+    if (o->styles.has_hidden_text) {
+        markup_warn(out, STYLED_HIDDEN_WARNING);
+    }
     zip__close(o->files);
     zip__close(zip);
     for (size_t i = 0; i < PARAGRAPHS_MAX; i++) {

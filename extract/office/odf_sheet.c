@@ -27,6 +27,9 @@ struct sheets {
     uint32_t row;
     uint32_t repeated_row;
     bool is_row_hidden;
+    unsigned box_format; /* of the paragraph in a drawing */
+    unsigned span_format;
+    size_t box_begin;
     uint32_t columns; /* that were declared */
     unsigned groups;  /* of rows or columns, which a click unfolds */
     struct input_cell *cells;
@@ -198,6 +201,26 @@ static bool is_group(const char *name)
            strcmp(name, "table:table-column-group") == 0;
 }
 
+static void open_in_drawing(struct sheets *s, struct xml *xml, const char *name)
+{
+    if (odf_styles__skip_hidden(s->styles, xml, name)) {
+        return;
+    }
+    s->drawn++;
+    pasted__open_odf(&s->pictures, s->styles, xml, name);
+    const struct run_style style =
+        odf_styles__find(s->styles, xml__get(xml, "text:style-name")).run;
+    if (strcmp(name, "text:p") == 0) {
+        buf_append_char(&s->boxes, '\n');
+        s->box_begin = s->boxes.len;
+        s->span_format = s->box_format = style.bits;
+    } else if (strcmp(name, "text:span") == 0) {
+        s->span_format = run_style__apply(style, s->span_format);
+    } else if (strcmp(name, "text:a") != 0) {
+        buf_append_char(&s->boxes, ' ');
+    }
+}
+
 static void open_element(void *arg, struct xml *xml, const char *name)
 {
     struct sheets *s = arg;
@@ -208,11 +231,7 @@ static void open_element(void *arg, struct xml *xml, const char *name)
                strcmp(name, "office:binary-data") == 0) {
         xml__skip(xml);
     } else if (s->drawn > 0 || strncmp(name, "draw:", 5) == 0) {
-        s->drawn++;
-        pasted__open_odf(&s->pictures, xml, name);
-        if (strcmp(name, "text:span") != 0 && strcmp(name, "text:a") != 0) {
-            buf_append_char(&s->boxes, strcmp(name, "text:p") == 0 ? '\n' : ' ');
-        }
+        open_in_drawing(s, xml, name);
     } else if (strcmp(name, "table:table") == 0) {
         begin_sheet(s, xml);
     } else if (is_group(name)) {
@@ -249,7 +268,9 @@ static void read_text(void *arg, struct slice text)
 {
     struct sheets *s = arg;
     if (s->drawn > 0) {
-        markup_fail(s->out, buf_append_slice(&s->boxes, text));
+        run__warn_if_hidden(s->out, s->span_format, text);
+        run__append(&s->boxes, s->span_format, text);
+        markup_fail(s->out, s->boxes.failed);
     } else if (s->in_cell) {
         odf_text__append(&s->text, text);
     }
@@ -260,6 +281,11 @@ static void close_element(void *arg, const char *name)
     struct sheets *s = arg;
     if (s->drawn > 0) {
         s->drawn--;
+        s->span_format = strcmp(name, "text:span") == 0 ? s->box_format : s->span_format;
+        if (strcmp(name, "text:p") == 0) {
+            styled_resolve(&s->boxes, s->box_begin);
+            s->span_format = 0;
+        }
         return;
     }
     odf_text__close(&s->text, name);

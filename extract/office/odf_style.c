@@ -2,11 +2,13 @@
 
 #include "base/scan.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #define STYLES_MAX 200000
 #define PARENTS_MAX 16 /* a damaged file may have circles */
+#define LAYER_BYTES_MAX 256
 #define VALUE_BYTES_MAX (1u << 20)
 
 void odf_styles__init(struct odf_styles *styles, struct arena *arena)
@@ -101,8 +103,55 @@ static void read_text_properties(struct run_style *run, struct xml *xml)
     }
 }
 
+/* LibreOffice has this attribute in a namespace of its own. */
+static bool is_off_screen(const struct xml *xml)
+{
+    const char *display = xml__get(xml, "draw:display");
+    display = display == NULL ? xml__get(xml, "?:display") : display;
+    return line_is_one_of(slice_from_str(display), "none printer");
+}
+
+/* A hidden layer is kept as a style, under a name that no style can have. */
+static void name_layer(const char *layer, char out[LAYER_BYTES_MAX])
+{
+    (void)snprintf(out, LAYER_BYTES_MAX, "layer %s", layer);
+}
+
+static void hide_layer(struct odf_styles *s, struct xml *xml)
+{
+    char name[LAYER_BYTES_MAX];
+    name_layer(attribute(xml, "draw:name"), name);
+    const struct odf_style layer = { .name = arena_strndup(s->arena, name, strlen(name)),
+                                     .is_hidden = true };
+    if (layer.name != NULL) {
+        buf_append(&s->styles, &layer, sizeof(layer));
+        s->is_sorted = s->is_open = false;
+    }
+}
+
+bool odf_styles__skip_hidden(struct odf_styles *s, struct xml *xml, const char *name)
+{
+    bool is_hidden = false;
+    if (strcmp(name, "text:section") == 0 || strcmp(name, "text:hidden-text") == 0) {
+        is_hidden = xml__is(xml, "text:display", "none") || xml__is(xml, "text:is-hidden", "true");
+    } else if (strncmp(name, "draw:", 5) == 0 && strcmp(name, "draw:layer") != 0) {
+        char layer[LAYER_BYTES_MAX];
+        name_layer(attribute(xml, "draw:layer"), layer);
+        is_hidden = is_off_screen(xml) ||
+                    (xml__get(xml, "draw:layer") != NULL && odf_styles__find(s, layer).is_hidden);
+    }
+    if (is_hidden) {
+        xml__skip(xml);
+        s->has_hidden_text = true;
+    }
+    return is_hidden;
+}
+
 void odf_styles__open(struct odf_styles *s, struct xml *xml, const char *name)
 {
+    if (strcmp(name, "draw:layer") == 0 && is_off_screen(xml)) {
+        hide_layer(s, xml);
+    }
     const bool is_box = strcmp(name, "form:checkbox") == 0 || strcmp(name, "form:radio") == 0;
     if (is_box || (strncmp(name, "form:", 5) == 0 && xml__get(xml, "form:current-value") != NULL)) {
         add_control(s, xml, is_box);
@@ -129,6 +178,9 @@ void odf_styles__open(struct odf_styles *s, struct xml *xml, const char *name)
     } else if (strcmp(name, "style:text-properties") == 0) {
         last->is_bold = xml__is(xml, "fo:font-weight", "bold");
         read_text_properties(&last->run, xml);
+    } else if (strcmp(name, "style:graphic-properties") == 0) {
+        const char *clip = xml__get(xml, "fo:clip");
+        last->clip = clip == NULL ? NULL : arena_strndup(s->arena, clip, strlen(clip));
     } else if (strcmp(name, "style:drawing-page-properties") == 0) {
         last->is_hidden = xml__is(xml, "presentation:visibility", "hidden");
     } else if (strcmp(name, "style:table-properties") == 0) {

@@ -16,6 +16,7 @@ struct odf_style {
     const char *name;
     const char *parent; /* NULL: none */
     const char *value;  /* of a control: its tick and label, or what was typed; NULL: none */
+    const char *clip;   /* of a picture, as fo:clip has it; NULL: none */
     struct run_style run;
     unsigned numbered; /* of a list: a bit for each level that has numbers, not bullets */
     bool is_code;
@@ -29,6 +30,7 @@ struct odf_styles {
     struct buf styles; /* of struct odf_style; by name once they are looked up */
     bool is_sorted;
     bool is_open; /* a style: what follows belongs to the last one */
+    bool has_hidden_text; /* Some has been left out. */
 };
 
 void odf_styles__init(struct odf_styles *styles, struct arena *arena);
@@ -37,5 +39,7 @@ void odf_styles__release(struct odf_styles *styles);
 void odf_styles__open(struct odf_styles *styles, struct xml *xml, const char *name);
 /* Of one that is not known, or NULL, nothing holds. */
 struct odf_style odf_styles__find(struct odf_styles *styles, const char *name);
+/* Skips the element if it is a section, a field or a shape that is hidden, and returns true. */
+bool odf_styles__skip_hidden(struct odf_styles *styles, struct xml *xml, const char *name);
 
 #endif

@@ -23,6 +23,7 @@ void odf_text__release(struct odf_text *t)
 void odf_text__reset(struct odf_text *t, struct run_style style)
 {
     t->spans = 0;
+    t->is_hidden = false;
     t->formats[0] = style.bits;
     buf_reset(&t->text);
     buf_reset(&t->link);
@@ -30,7 +31,8 @@ void odf_text__reset(struct odf_text *t, struct run_style style)
 
 static unsigned format_of(const struct odf_text *t)
 {
-    return t->formats[t->spans < ODF_SPANS_MAX ? t->spans : ODF_SPANS_MAX];
+    return t->formats[t->spans < ODF_SPANS_MAX ? t->spans : ODF_SPANS_MAX] |
+           (t->is_hidden ? RUN_HIDDEN : 0);
 }
 
 bool odf_text__open(struct odf_text *t, struct xml *xml, const char *name)
@@ -49,6 +51,9 @@ bool odf_text__open(struct odf_text *t, struct xml *xml, const char *name)
     } else if (strcmp(name, "draw:control") == 0) {
         const char *value = odf_styles__find(t->styles, xml__get(xml, "draw:control")).value;
         odf_text__append(t, slice_from_str(value == NULL ? "" : value));
+    } else if (strcmp(name, "text:hidden-paragraph") == 0 && xml__is_true(xml, "text:is-hidden")) {
+        t->is_hidden = t->styles->has_hidden_text = true;
+        t->text.len = t->link_begin = 0;
     } else if (strcmp(name, "text:tab") == 0) {
         buf_append_char(&t->text, '\t');
     } else if (strcmp(name, "text:line-break") == 0) {
@@ -90,6 +95,7 @@ void odf_text__append(struct odf_text *t, struct slice text)
             while (end < text.len && (unsigned char)text.data[end] > ' ') {
                 end++;
             }
+            t->styles->has_hidden_text |= (format_of(t) & RUN_HIDDEN) != 0;
             run__append(&t->text, format_of(t), slice_make(text.data + i, end - i));
             i = end - 1;
         } else if (!after_blank) {

@@ -18,6 +18,7 @@ struct odf_text {
     struct odf_styles *styles;
     unsigned formats[1 + ODF_SPANS_MAX]; /* of the paragraph, and of the open spans (run.h) */
     size_t spans;
+    bool is_hidden;  /* by a field */
     struct buf text; /* not yet resolved (styled.h) */
     struct buf link; /* where the open one leads; empty: none is open */
     size_t link_begin;

@@ -4,6 +4,7 @@
 #include "extract/grid.h"
 #include "extract/office/xlsx_format.h"
 #include "extract/xml.h"
+#include "text/styled.h"
 
 #include <assert.h>
 #include <stdlib.h>
@@ -22,6 +23,46 @@ static enum shoal_err tolerate(struct markup *out, enum shoal_err rc)
     return SHOAL_OK;
 }
 
+/* --- shapes ----------------------------------------------------------------------------------- */
+
+bool office_drawing__skip_hidden(struct drawing_state *state, struct xml *xml, const char *name,
+                                 struct markup *out)
+{
+    const bool is_hidden = (strcmp(name, "?:cNvPr") == 0 || strcmp(name, "wp:docPr") == 0) &&
+                           xml__is_true(xml, "hidden");
+    if (is_hidden) {
+        xml__skip_outer(xml, state->in_properties ? 2 : 1);
+        markup_warn(out, STYLED_HIDDEN_WARNING);
+    }
+    state->in_properties = strncmp(name, "?:nv", 4) == 0;
+    return is_hidden;
+}
+
+bool office_drawing__is_struck(const struct xml *properties)
+{
+    return xml__get(properties, "strike") != NULL && !xml__is(properties, "strike", "noStrike");
+}
+
+void office_drawing__open_run(struct drawing_state *state, const struct xml *xml, const char *name,
+                              const struct buf *text)
+{
+    if (strcmp(name, "a:r") == 0 || strcmp(name, "a:fld") == 0 || strcmp(name, "a:rPr") == 0) {
+        state->is_struck = office_drawing__is_struck(xml);
+    } else if (strcmp(name, "a:t") == 0) {
+        state->begin = text->len;
+    }
+}
+
+void office_drawing__close_run(const struct drawing_state *state, const char *name,
+                               struct buf *text)
+{
+    if (state->is_struck && state->begin < text->len && strcmp(name, "a:t") == 0) {
+        styled_strike(text, state->begin);
+    } else if (strcmp(name, "a:p") == 0) {
+        styled_resolve(text, 0);
+    }
+}
+
 /* --- charts ----------------------------------------------------------------------------------- */
 
 enum part_of_series { NOTHING, ITS_NAME, NAMES_OF_ROWS, VALUES };
@@ -35,6 +76,7 @@ struct drawing_point {
 
 struct chart {
     struct buf title;
+    struct drawing_state state;
     struct buf text;
     struct buf points; /* of struct drawing_point */
     size_t series;     /* number of the present one, from 1 */
@@ -50,6 +92,7 @@ struct chart {
 static void open_in_chart(void *arg, struct xml *xml, const char *name)
 {
     struct chart *c = arg;
+    office_drawing__open_run(&c->state, xml, name, &c->title);
     if (strcmp(name, "c:title") == 0) {
         if (c->series > 0 || c->title.len > 0) { /* of an axis */
             xml__skip(xml);
@@ -108,6 +151,7 @@ static void format_number(struct chart *c)
 static void close_in_chart(void *arg, const char *name)
 {
     struct chart *c = arg;
+    office_drawing__close_run(&c->state, name, &c->title);
     if (strcmp(name, "c:title") == 0) {
         c->in_title = false;
     }
@@ -187,11 +231,13 @@ enum shoal_err office_drawing__chart(struct zip *zip, const char *part, struct m
 struct diagram {
     struct markup *out;
     struct buf text; /* of a box */
+    struct drawing_state state;
 };
 
 static void open_in_diagram(void *arg, struct xml *xml, const char *name)
 {
     struct diagram *d = arg;
+    office_drawing__open_run(&d->state, xml, name, &d->text);
     if (strcmp(name, "a:t") == 0) {
         xml__gather(xml, &d->text);
     } else if (strcmp(name, "dgm:pt") == 0) {
@@ -206,6 +252,7 @@ static void open_in_diagram(void *arg, struct xml *xml, const char *name)
 static void close_in_diagram(void *arg, const char *name)
 {
     struct diagram *d = arg;
+    office_drawing__close_run(&d->state, name, &d->text);
     if (strcmp(name, "dgm:pt") == 0 && d->text.len > 0) {
         markup_item(d->out, 1, slice_make(NULL, 0), buf_slice(&d->text));
     }

@@ -7,7 +7,26 @@
 
 #include "base/err.h"
 #include "extract/markup.h"
+#include "extract/xml.h"
 #include "extract/zip.h"
+
+/* What is under way in a drawing. It begins zeroed. */
+struct drawing_state {
+    bool in_properties; /* The last element holds the properties of a shape. */
+    bool is_struck;
+    size_t begin; /* of the run's text */
+};
+
+/* For open() of an xml_reader. Skips the rest of a shape or group that is hidden, with a warning,
+ * and then returns true. */
+bool office_drawing__skip_hidden(struct drawing_state *state, struct xml *xml, const char *name,
+                                 struct markup *out);
+/* For open() and close(). They write out the struck runs of the text that gathers in `text`. */
+void office_drawing__open_run(struct drawing_state *state, const struct xml *xml, const char *name,
+                              const struct buf *text);
+void office_drawing__close_run(const struct drawing_state *state, const char *name,
+                               struct buf *text);
+bool office_drawing__is_struck(const struct xml *properties);
 
 /* `part`: the chart, or the diagram's data. `zip` must not be reading another part. What is damaged
  * or missing gets a warning. SHOAL_ENOMEM, SHOAL_ETOOBIG. */

@@ -12,6 +12,7 @@
 #include "extract/office/ppt_text.h"
 #include "extract/office/run.h"
 #include "extract/office/slide.h"
+#include "text/styled.h"
 
 #include <math.h>
 
@@ -208,7 +209,11 @@ static void read_shape(struct ppt *p, struct slice shape, const struct ppt_group
     const struct slice text = take_text(p, shape);
     const uint32_t place = binary__u8(
         ppt_record__find(ppt_record__find(shape, ART_CLIENT_DATA), PPT_PLACEHOLDER), 4);
-    if (text.len == 0 || place == PLACE_DATE || place == PLACE_NUMBER || is_hidden(shape)) {
+    if (text.len == 0 || place == PLACE_DATE || place == PLACE_NUMBER) {
+        return;
+    }
+    if (is_hidden(shape)) {
+        markup_warn(p->slide.out, STYLED_HIDDEN_WARNING);
         return;
     }
     p->lines = place == PLACE_FOOTER || place == PLACE_HEADER ? &p->slide.footer
@@ -245,7 +250,11 @@ static void read_table(struct ppt *p, struct slice shapes)
 static void read_group(struct ppt *p, struct slice shapes, const struct ppt_group *outer)
 {
     struct ppt_record r = { .rest = shapes };
-    if (!ppt_record__next(&r) || is_hidden(r.data)) {
+    if (!ppt_record__next(&r)) {
+        return;
+    }
+    if (is_hidden(r.data)) {
+        markup_warn(p->slide.out, STYLED_HIDDEN_WARNING);
         return;
     }
     const struct ppt_group group = { outer, box_of(ppt_record__find(r.data, ART_GROUP_BOX)),
@@ -336,6 +345,8 @@ static void read_slides(struct ppt *p, struct slice document)
             read_page(p, slide, r.rest);
             read_notes(p, notes, binary__u32(ppt_record__find(slide, PPT_SLIDE_ATOM), 16));
             keep_error(p, slide__write(&p->slide, number));
+        } else {
+            markup_warn_page(p->slide.out, number, STYLED_HIDDEN_WARNING);
         }
     }
 }

@@ -143,10 +143,9 @@ static void open_in_run(struct pptx *p, struct xml *xml, const char *name)
         p->format = 0;
         p->symbol_font = 0;
     } else if (strcmp(name, "a:rPr") == 0) {
-        const char *strike = xml__get(xml, "strike");
         const long height = xml__number(xml, "baseline", 0);
         p->format = height > 0 ? STYLED_RAISED : height < 0 ? STYLED_LOWERED : 0;
-        p->format |= strike != NULL && strcmp(strike, "noStrike") != 0 ? STYLED_STRUCK : 0;
+        p->format |= office_drawing__is_struck(xml) ? STYLED_STRUCK : 0;
     } else if (strcmp(name, "a:latin") == 0 || strcmp(name, "a:sym") == 0) {
         const char *font = xml__get(xml, "typeface");
         *(name[2] == 'l' ? &p->format
@@ -226,6 +225,7 @@ static void open_shape(struct pptx *p, struct xml *xml, const char *name)
     } else if (strcmp(name, "p:nvGrpSpPr") == 0) {
         p->shape = SHAPE_GROUP;
     } else if (strcmp(name, "p:cNvPr") == 0 && xml__is_true(xml, "hidden")) {
+        markup_warn_page(p->out, p->number, STYLED_HIDDEN_WARNING);
         if (p->shape == SHAPE_GROUP && p->hidden_group == 0) {
             p->hidden_group = p->places.depth;
         }
@@ -244,6 +244,7 @@ static void open_element(void *arg, struct xml *xml, const char *name)
 {
     struct pptx *p = arg;
     pptx_places__open(&p->places, xml, name);
+    pasted__open_crop(&p->pictures, xml, name);
     if (strcmp(name, "p:sld") == 0) {
         p->is_hidden = xml__get(xml, "show") != NULL && !xml__is_true(xml, "show");
     }
@@ -304,6 +305,9 @@ static enum shoal_err read_slide(struct pptx *p, const char *part, struct errbuf
     pptx_places__begin(&p->places, p->zip, &p->arena, &p->slide_links);
     p->is_notes = false;
     rc = read_body(p, part, why);
+    if (p->is_hidden) {
+        markup_warn_page(p->out, p->number, STYLED_HIDDEN_WARNING);
+    }
     if (rc != SHOAL_OK || p->is_hidden) {
         return rc;
     }

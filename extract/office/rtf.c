@@ -114,6 +114,7 @@ static void put_text(struct rtf *r, struct slice text)
     }
     const bool is_shown = group->place == IN_TEXT || group->place == IN_NOTE ||
                           group->place == IN_MARGIN;
+    run__warn_if_hidden(r->out, is_shown ? group->format : 0, text);
     run__append(to, group->format & (is_shown ? ~0u : RUN_HIDDEN | RUN_DELETED), text);
     r->bold += (group->format & RUN_BOLD) != 0 && group->place == IN_TEXT ? to->len - before : 0;
 }

@@ -73,6 +73,13 @@ uint32_t run__sign(unsigned font, uint32_t letter)
     return LETTER_BULLET;
 }
 
+void run__warn_if_hidden(struct markup *out, unsigned format, struct slice text)
+{
+    if ((format & (RUN_HIDDEN | RUN_DELETED)) == RUN_HIDDEN && !line_is_blank(text)) {
+        markup_warn(out, STYLED_HIDDEN_WARNING);
+    }
+}
+
 void run__append(struct buf *to, unsigned format, struct slice text)
 {
     const unsigned style = (format & (RUN_POSITION | STYLED_STRUCK)) |

@@ -10,6 +10,7 @@
 
 #include "base/buf.h"
 #include "base/slice.h"
+#include "extract/markup.h"
 #include "text/styled.h"
 
 #include <stdbool.h>
@@ -56,6 +57,8 @@ uint32_t run__sign(unsigned font, uint32_t letter);
 /* Returns the position that Microsoft's binary formats number 1 (raised) or 2 (lowered). */
 unsigned run__position(unsigned number);
 
+/* Warns if the run has text that is hidden. */
+void run__warn_if_hidden(struct markup *out, unsigned format, struct slice text);
 /* `text` is UTF-8. A symbol font's sign is its code, with or without 0xF000 added. */
 void run__append(struct buf *to, unsigned format, struct slice text);
 /* The same for UTF-16, little-endian. */

@@ -3,6 +3,7 @@
 #include "extract/attachment.h"
 #include "extract/kind.h"
 #include "extract/office/office.h"
+#include "extract/office/office_drawing.h"
 #include "extract/office/pasted.h"
 #include "extract/office/worksheet.h"
 #include "extract/office/xlsx_book.h"
@@ -34,6 +35,7 @@ struct xlsx {
     bool has_value; /* even an empty one */
     struct xlsx_text text;
     struct buf box; /* a paragraph of a drawing, or a header */
+    struct drawing_state drawing;
     struct pasted_pictures pictures;
     const struct office_link *picture; /* under way; may be NULL */
     struct slice table_name;           /* of the table or pivot table under way */
@@ -86,6 +88,12 @@ static void open_before(void *arg, struct xml *xml, const char *name)
     struct xlsx *x = arg;
     if (strcmp(name, "s:sheetData") == 0 || strcmp(name, "mc:Fallback") == 0) {
         xml__skip(xml);
+        return;
+    }
+    pasted__open_crop(&x->pictures, xml, name);
+    office_drawing__open_run(&x->drawing, xml, name, &x->box);
+    if (office_drawing__skip_hidden(&x->drawing, xml, name, x->out)) {
+        x->picture = NULL;
     } else if (strcmp(name, "s:mergeCell") == 0) {
         worksheet__merge(x->sheet, read_range(xml__get(xml, "ref")));
     } else if (strcmp(name, "s:hyperlink") == 0) {
@@ -135,6 +143,7 @@ static void open_declared(void *arg, struct xml *xml, const char *name)
 static void close_before(void *arg, const char *name)
 {
     struct xlsx *x = arg;
+    office_drawing__close_run(&x->drawing, name, &x->box);
     if (is_margin(name) || strcmp(name, "a:p") == 0) {
         (is_margin(name) ? worksheet__margin : worksheet__box)(x->sheet, buf_slice(&x->box));
         buf_reset(&x->box);

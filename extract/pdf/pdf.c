@@ -1,5 +1,6 @@
 /* PDF. A file draws letters and lines at places, in any order. The work is divided so:
  *     pdf_page.c     reads a page:
+ *       pdf_layer.c    switches off what lies in hidden layers
  *       pdf_drawing.c  its lines and areas, and which text is hidden
  *       pdf_glyph.c    its letters, with pdf_script.c, pdf_strike.c and pdf_tag.c
  *       pdf_word.c     letters become words; pdf_form.c adds what was filled in
@@ -20,6 +21,7 @@
 #include "extract/pdf/pdf_attachment.h"
 #include "extract/pdf/pdf_layout.h"
 #include "extract/pdf/pdf_margin.h"
+#include "text/styled.h"
 
 #include <string.h>
 
@@ -43,6 +45,7 @@ struct pdf {
     struct scan *scan;
     bool was_ocr; /* the page before */
     bool has_text;
+    bool has_hidden_text;
 };
 
 bool kind__is_pdf(struct slice bytes)
@@ -152,6 +155,10 @@ static enum shoal_err write_page(struct pdf *pdf, uint32_t number, struct pdf_la
     if (page->warning != NULL) {
         markup_warn_page(pdf->out, number, page->warning);
     }
+    if (page->has_hidden_text) {
+        pdf->has_hidden_text = true;
+        markup_warn_page(pdf->out, number, STYLED_HIDDEN_WARNING);
+    }
     if (page->has_figure) {
         markup_warn_page(pdf->out, number, "the words in a figure are not read");
     }
@@ -172,9 +179,6 @@ static enum shoal_err write_page(struct pdf *pdf, uint32_t number, struct pdf_la
     pdf->was_ocr = page->is_ocr;
     if (page->is_ocr) {
         markup_ocr_page(pdf->out, number);
-    }
-    if (page->has_hidden_text) {
-        markup_warn_page(pdf->out, number, "text that a viewer does not show is left out");
     }
     pdf->has_text = pdf->has_text || page->turns[page->turn].len > 0 || page->askew.len > 0;
     pdf_margin__find(pdf->window, WINDOW, PDF_MARGIN_PAGES, pdf->file.fonts.size);
@@ -216,7 +220,9 @@ static enum shoal_err name_lack_of_text(const struct pdf *pdf, struct errbuf *wh
     if (pdf->scan->last_warning.code != SHOAL_OK) {
         return err_pass(why, &pdf->scan->last_warning);
     }
-    return err_set(why, SHOAL_EPARSE, "its pages are empty");
+    return err_set(why, SHOAL_EPARSE, "%s",
+                   pdf->has_hidden_text ? "a viewer shows none of its text"
+                                        : "its pages are empty");
 }
 
 static enum shoal_err convert(struct pdf *pdf, struct errbuf *why)
@@ -238,8 +244,8 @@ static enum shoal_err convert(struct pdf *pdf, struct errbuf *why)
     return pdf->has_text ? SHOAL_OK : name_lack_of_text(pdf, why);
 }
 
-enum shoal_err pdf__convert(FPDF_DOCUMENT document, struct scan *scan, struct markup *out,
-                            struct errbuf *why)
+enum shoal_err pdf__convert(FPDF_DOCUMENT document, struct slice bytes, struct scan *scan,
+                            struct markup *out, struct errbuf *why)
 {
     struct pdf *pdf = mem_calloc(1, sizeof(*pdf));
     if (pdf == NULL) {
@@ -247,6 +253,7 @@ enum shoal_err pdf__convert(FPDF_DOCUMENT document, struct scan *scan, struct ma
     }
     arena_init(&pdf->arena, ARENA_BYTES_MAX);
     pdf->source.document = document;
+    pdf->source.layers.file = bytes;
     pdf->scan = scan;
     pdf->out = out;
     pdf->file.pages = scan->document.pages;
@@ -274,7 +281,7 @@ enum shoal_err kind__pdf(struct slice bytes, struct markup *out, struct errbuf *
     TRY(pdf__open(bytes, &document, why));
     int pages = FPDF_GetPageCount(document);
     scan__init(&scan, pages > 0 ? (uint32_t)pages : 0);
-    const enum shoal_err rc = pdf__convert(document, &scan, out, why);
+    const enum shoal_err rc = pdf__convert(document, bytes, &scan, out, why);
     scan__release(&scan);
     FPDF_CloseDocument(document);
     return rc;

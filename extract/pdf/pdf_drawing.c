@@ -3,7 +3,6 @@
 #include <stdint.h>
 #include <stdlib.h>
 
-#define FORM_DEPTH_MAX 32
 #define AREAS_MAX 4096
 #define SEGMENTS_MAX 20000        /* of a path that may be the grid of a table */
 #define CLIP_SEGMENTS_MAX 16      /* of a clipping path whose bounds are looked up */
@@ -286,6 +285,13 @@ static void read_text(struct object_walk *w, FPDF_PAGEOBJECT object,
     }
     if (is_seen(text.box, state->clip)) {
         buf_append(&w->texts, &text, sizeof(text));
+        if (text.box.x0 < state->clip.x0 || text.box.x1 > state->clip.x1 ||
+            text.box.y0 < state->clip.y0 || text.box.y1 > state->clip.y1) {
+            const struct pdf_mask mask = {
+                .text = object, .line = text.box, .box = state->clip, .is_clip = true
+            };
+            buf_append(&w->out->masks, &mask, sizeof(mask));
+        }
     } else {
         hide(w, object);
     }
@@ -297,8 +303,12 @@ static bool covers(const struct painted_area *area, struct pdf_box b)
            pdf_box__has(area->box, b.x1, b.y1);
 }
 
-static bool is_hidden(const struct painted_text *text, const struct painted_area *areas, size_t len)
+/* Adds the areas that cover a part of the text to `masks`: those above it, and those of its own
+ * colour below it. */
+static bool is_hidden(const struct painted_text *text, const struct painted_area *areas, size_t len,
+                      struct buf *masks)
 {
+    const size_t before = masks->len;
     uint32_t background = WHITE;
     bool is_covered = false;
     for (size_t i = 0; i < len; i++) {
@@ -307,7 +317,16 @@ static bool is_hidden(const struct painted_text *text, const struct painted_area
         }
         if (areas[i].colour == COLOUR_UNKNOWN &&
             (i >= text->areas_below || text->colour == COLOUR_NONE)) {
+            masks->len = before;
             return false; /* The picture may show this very text. */
+        }
+        /* A later area may lie between the text and those below it. */
+        masks->len = i < text->areas_below && areas[i].colour != text->colour ? before : masks->len;
+        if (areas[i].is_solid && (i >= text->areas_below || areas[i].colour == text->colour)) {
+            const struct pdf_mask mask = { .text = text->object,
+                                           .line = text->box,
+                                           .box = areas[i].box };
+            buf_append(masks, &mask, sizeof(mask));
         }
         if (i < text->areas_below) {
             background = covers(&areas[i], text->box) ? areas[i].colour : COLOUR_UNKNOWN;
@@ -326,13 +345,20 @@ static int compare_addresses(const void *a, const void *b)
     return (p > q) - (p < q);
 }
 
+static int compare_masks(const void *a, const void *b)
+{
+    const uintptr_t p = (uintptr_t)((const struct pdf_mask *)a)->text;
+    const uintptr_t q = (uintptr_t)((const struct pdf_mask *)b)->text;
+    return compare_addresses(&p, &q);
+}
+
 static void find_hidden(struct object_walk *w)
 {
     const struct painted_area *areas = (const void *)w->areas.data;
     const struct painted_text *texts = (const void *)w->texts.data;
     const size_t len = w->areas.len / sizeof(*areas);
     for (size_t i = 0; i < w->texts.len / sizeof(*texts) && i * len < COMPARISONS_MAX; i++) {
-        if (!w->lacks_areas && is_hidden(&texts[i], areas, len)) {
+        if (!w->lacks_areas && is_hidden(&texts[i], areas, len, &w->out->masks)) {
             hide(w, texts[i].object);
         }
     }
@@ -340,11 +366,37 @@ static void find_hidden(struct object_walk *w)
     if (hidden->len > 0) {
         qsort(hidden->data, hidden->len / sizeof(uintptr_t), sizeof(uintptr_t), compare_addresses);
     }
+    struct buf *masks = &w->out->masks;
+    if (masks->len > 0) {
+        qsort(masks->data, masks->len / sizeof(struct pdf_mask), sizeof(struct pdf_mask),
+              compare_masks);
+    }
+}
+
+const struct pdf_mask *pdf_drawing__masks(const struct pdf_drawing *d, FPDF_PAGEOBJECT text,
+                                          size_t *len)
+{
+    const struct pdf_mask *all = (const void *)d->masks.data;
+    const size_t all_len = d->masks.len / sizeof(*all);
+    const struct pdf_mask *first = all_len == 0 ? NULL
+                                                : bsearch(&(struct pdf_mask){ .text = text }, all,
+                                                          all_len, sizeof(*all), compare_masks);
+    while (first != NULL && first > all && first[-1].text == text) {
+        first--;
+    }
+    for (*len = 0; first != NULL && first + *len < all + all_len && first[*len].text == text;) {
+        ++*len;
+    }
+    return first;
 }
 
 bool pdf_drawing__hides(const struct pdf_drawing *d, FPDF_PAGEOBJECT text)
 {
     const uintptr_t address = (uintptr_t)text;
+    int is_active = true;
+    if (FPDFPageObj_GetIsActive(text, &is_active) && !is_active) {
+        return true;
+    }
     return d->hidden.len > 0 && bsearch(&address, d->hidden.data, d->hidden.len / sizeof(address),
                                         sizeof(address), compare_addresses) != NULL;
 }
@@ -387,13 +439,17 @@ static void add_edges(struct object_walk *w)
 static void read_object(struct object_walk *w, FPDF_PAGEOBJECT object,
                         const struct paint_state *around)
 {
+    int is_active = true;
+    if (FPDFPageObj_GetIsActive(object, &is_active) && !is_active) {
+        return;
+    }
     struct paint_state state = clipped(object, *around);
     const int type = FPDFPageObj_GetType(object);
     if (type == FPDF_PAGEOBJ_TEXT) {
         read_text(w, object, &state);
     } else if (type == FPDF_PAGEOBJ_PATH) {
         read_path(w, object, state);
-    } else if (type != FPDF_PAGEOBJ_FORM || state.depth == FORM_DEPTH_MAX) {
+    } else if (type != FPDF_PAGEOBJ_FORM || state.depth == PDF_DRAWING_DEPTH_MAX) {
         add_picture(w, object, &state);
         if (type == FPDF_PAGEOBJ_IMAGE) {
             add_image(&w->out->pictures, intersection(bounds(object, &state.matrix), state.clip));
@@ -420,6 +476,7 @@ enum shoal_err pdf_drawing__read(FPDF_PAGE page, struct pdf_box visible, struct 
     buf_init(&out->slants, BYTES_MAX);
     buf_init(&out->pictures, BYTES_MAX);
     buf_init(&out->hidden, BYTES_MAX);
+    buf_init(&out->masks, BYTES_MAX);
     buf_init(&w.areas, BYTES_MAX);
     buf_init(&w.texts, BYTES_MAX);
     const int len = FPDFPage_CountObjects(page);
@@ -431,7 +488,7 @@ enum shoal_err pdf_drawing__read(FPDF_PAGE page, struct pdf_box visible, struct 
     const bool is_whole = w.areas.failed == SHOAL_OK && w.texts.failed == SHOAL_OK &&
                           out->lines.failed == SHOAL_OK && out->hidden.failed == SHOAL_OK &&
                           out->squares.failed == SHOAL_OK && out->slants.failed == SHOAL_OK &&
-                          out->pictures.failed == SHOAL_OK;
+                          out->pictures.failed == SHOAL_OK && out->masks.failed == SHOAL_OK;
     buf_release(&w.areas);
     buf_release(&w.texts);
     return is_whole ? SHOAL_OK : SHOAL_ENOMEM;
@@ -444,4 +501,5 @@ void pdf_drawing__release(struct pdf_drawing *d)
     buf_release(&d->slants);
     buf_release(&d->pictures);
     buf_release(&d->hidden);
+    buf_release(&d->masks);
 }

@@ -11,7 +11,16 @@
 
 /* A page with more is a map or a plot. Further lines are ignored, and the text stays whole. */
 #define PDF_DRAWING_LINES_MAX 50000
+#define PDF_DRAWING_DEPTH_MAX 32   /* of forms in one another */
 #define PDF_DRAWING_MARKS_MAX 1000 /* squares, and slants */
+
+/* A box that hides some letters of a text object: those in it, or those beyond a clip. */
+struct pdf_mask {
+    FPDF_PAGEOBJECT text;
+    struct pdf_box line; /* the box of the text */
+    struct pdf_box box;
+    bool is_clip;
+};
 
 struct pdf_drawing {
     struct buf lines;    /* thin boxes: straight strokes, and visible edges of filled rectangles */
@@ -19,6 +28,7 @@ struct pdf_drawing {
     struct buf slants;   /* the boxes of short slanted strokes, which may be ticks */
     struct buf pictures; /* their boxes; the strips of one picture are joined */
     struct buf hidden;   /* text objects, sorted by their address */
+    struct buf masks;    /* struct pdf_mask, sorted in the same way */
 };
 
 /* Call it before FPDFText_LoadPage(): it mends text objects that PDFium would skip. *out ends with
@@ -30,5 +40,8 @@ void pdf_drawing__add_line(struct pdf_drawing *drawing, struct pdf_box line);
 /* Text is hidden if it is off the page, clipped away, covered, not painted, or in the colour of its
  * background. Unpainted text on a picture is the recognised text of a scan, and is not hidden. */
 bool pdf_drawing__hides(const struct pdf_drawing *drawing, FPDF_PAGEOBJECT text);
+/* Returns the masks of a text object. */
+const struct pdf_mask *pdf_drawing__masks(const struct pdf_drawing *drawing, FPDF_PAGEOBJECT text,
+                                          size_t *len);
 
 #endif

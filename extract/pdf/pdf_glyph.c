@@ -11,6 +11,7 @@
 #define BOLD_WEIGHT 600
 #define FONT_NAME_BYTES 128
 #define LOOK_BACK 200 /* glyphs of a line */
+#define COVERED 0.8f  /* of the height of its line hides a letter */
 #define ASKEW PDF_TURNS
 #define ASKEW_BYTES_MAX (16u << 20)
 
@@ -25,6 +26,8 @@ struct text_object {
     struct pdf_tag tag;
     bool is_bold;
     bool is_hidden;
+    const struct pdf_mask *masks;
+    size_t masks_len;
 };
 
 struct glyph_reader {
@@ -97,6 +100,7 @@ static void enter_object(struct glyph_reader *r, int index)
     o->tag = pdf_tags__of(r->tags, handle);
     o->is_bold = FPDFText_GetFontWeight(r->text, index) >= BOLD_WEIGHT || has_bold_name(font);
     o->is_hidden = pdf_drawing__hides(r->drawing, handle);
+    o->masks = pdf_drawing__masks(r->drawing, handle, &o->masks_len);
     r->is_new_object = true;
 }
 
@@ -210,6 +214,33 @@ static void add_askew(struct glyph_reader *r, uint32_t unicode)
     r->follows_blank = false;
 }
 
+/* Masks cut a line only along its direction: printer drivers draw it in stripes, each with a part
+ * of its height. A word that has begun is read to its end beyond a clip, since a cut number would
+ * be wrong. */
+static bool is_masked(const struct glyph_reader *r, int index)
+{
+    const struct text_object *o = &r->object;
+    FS_RECTF loose;
+    if (o->masks_len == 0 || o->turn == ASKEW ||
+        !FPDFText_GetLooseCharBox(r->text, index, &loose)) {
+        return false;
+    }
+    const struct pdf_box b = pdf_box__turn(pdf_box__of(loose), 0, o->turn);
+    const float margin = (1 - COVERED) * (b.x1 - b.x0);
+    for (const struct pdf_mask *m = o->masks; m < o->masks + o->masks_len; m++) {
+        const struct pdf_box mask = pdf_box__turn(m->box, 0, o->turn);
+        const struct pdf_box line = pdf_box__turn(m->line, 0, o->turn);
+        const float height = pdf_min(mask.y1, line.y1) - pdf_max(mask.y0, line.y0);
+        if (m->is_clip
+                ? (r->follows_blank || r->is_new_object) && (b.x1 < mask.x0 || b.x0 > mask.x1)
+                : mask.x0 <= b.x0 + margin && b.x1 - margin <= mask.x1 &&
+                      height >= COVERED * (line.y1 - line.y0)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static void read_character(struct glyph_reader *r, int index, uint32_t unicode)
 {
     const bool is_doubtful = FPDFText_HasUnicodeMapError(r->text, index) == 1;
@@ -221,7 +252,8 @@ static void read_character(struct glyph_reader *r, int index, uint32_t unicode)
         return;
     }
     enter_object(r, index);
-    if (r->object.is_hidden) {
+    if (r->object.is_hidden || is_masked(r, index)) {
+        r->follows_blank |= !r->object.is_hidden;
         r->out->hidden++;
         return;
     }

@@ -190,14 +190,15 @@ static enum shoal_err read_page(struct pdf_source *source, struct scan *scan, st
     (void)FPDF_GetPageBoundingBox(r->pdfium, &box);
     page->box = pdf_box__of(box);
     page->shown_turn = (unsigned)FPDFPage_GetRotation(r->pdfium) % PDF_TURNS;
-    enum shoal_err rc = pdf_drawing__read(r->pdfium, page->box, &r->drawing);
+    enum shoal_err rc = pdf_layers__apply(&source->layers, r->pdfium, &page->has_hidden_text);
+    rc = rc != SHOAL_OK ? rc : pdf_drawing__read(r->pdfium, page->box, &r->drawing);
     if (rc != SHOAL_OK || (rc = read_glyphs(source, r, why)) != SHOAL_OK ||
         (rc = read_words(r)) != SHOAL_OK ||
         (rc = pdf_links__read(source->document, r->pdfium, &page->arena, &links)) != SHOAL_OK ||
         (rc = buf_keep(&r->glyphs.askew, &page->arena, &page->askew)) != SHOAL_OK) {
         return rc;
     }
-    page->has_hidden_text = r->glyphs.hidden >= LOST_LETTERS_MIN;
+    page->has_hidden_text |= r->glyphs.hidden > 0;
     page->is_readable = is_readable(&r->glyphs);
     page->has_attachment = pdf_attachment__is_on(r->pdfium);
     page->lacks_letters = page->is_readable && r->glyphs.unreadable >= LOST_LETTERS_MIN;

@@ -5,6 +5,7 @@
 #define SHOAL_EXTRACT_PDF_PDF_PAGE_H
 
 #include "extract/markup.h"
+#include "extract/pdf/pdf_layer.h"
 #include "extract/pdf/pdf_row.h"
 
 struct pdf_page {
@@ -32,6 +33,7 @@ struct pdf_source {
     FPDF_DOCUMENT document;
     FPDF_FORMHANDLE form; /* NULL: it has none */
     size_t tag_children;  /* see pdf_tags__read() */
+    struct pdf_layers layers;
 };
 
 struct scan; /* extract/ocr/scan.h */

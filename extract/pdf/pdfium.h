@@ -11,6 +11,7 @@ typedef struct fpdf_document_t__ *FPDF_DOCUMENT;
 typedef struct fpdf_page_t__ *FPDF_PAGE;
 typedef struct fpdf_textpage_t__ *FPDF_TEXTPAGE;
 typedef struct fpdf_pageobject_t__ *FPDF_PAGEOBJECT;
+typedef struct fpdf_pageobjectmark_t__ *FPDF_PAGEOBJECTMARK;
 typedef struct fpdf_annotation_t__ *FPDF_ANNOTATION;
 typedef struct fpdf_bookmark_t__ *FPDF_BOOKMARK;
 typedef struct fpdf_bitmap_t__ *FPDF_BITMAP;
@@ -78,6 +79,30 @@ void FPDFBitmap_Destroy(FPDF_BITMAP bitmap);
 int FPDFImageObj_GetImagePixelSize(FPDF_PAGEOBJECT image, unsigned *width, unsigned *height);
 void FPDF_RenderPageBitmap(FPDF_BITMAP bitmap, FPDF_PAGE page, int x, int y, int width, int height,
                            int rotate, int flags);
+
+/* For layers. */
+#define FPDFBitmap_BGRA 4
+#define FPDF_FILLMODE_WINDING 2
+int FPDFBitmap_FillRect(FPDF_BITMAP bitmap, int x, int y, int width, int height,
+                        unsigned long colour);
+void *FPDFBitmap_GetBuffer(FPDF_BITMAP bitmap);
+int FPDFBitmap_GetStride(FPDF_BITMAP bitmap);
+int FPDF_PageToDevice(FPDF_PAGE page, int x, int y, int width, int height, int rotate,
+                      double page_x, double page_y, int *device_x, int *device_y);
+int FPDF_DeviceToPage(FPDF_PAGE page, int x, int y, int width, int height, int rotate, int device_x,
+                      int device_y, double *page_x, double *page_y);
+int FPDFPageObj_GetIsActive(FPDF_PAGEOBJECT object, int *out);
+int FPDFPageObj_SetIsActive(FPDF_PAGEOBJECT object, int is_active);
+int FPDFPageObj_CountMarks(FPDF_PAGEOBJECT object);
+FPDF_PAGEOBJECTMARK FPDFPageObj_GetMark(FPDF_PAGEOBJECT object, unsigned long index);
+int FPDFPageObj_AddExistingMark(FPDF_PAGEOBJECT object, FPDF_PAGEOBJECTMARK mark);
+int FPDFPageObjMark_GetName(FPDF_PAGEOBJECTMARK mark, void *out, unsigned long size,
+                            unsigned long *len_out);
+FPDF_PAGEOBJECT FPDFPageObj_CreateNewRect(float x, float y, float width, float height);
+int FPDFPageObj_SetFillColor(FPDF_PAGEOBJECT object, unsigned red, unsigned green, unsigned blue,
+                             unsigned alpha);
+int FPDFPath_SetDrawMode(FPDF_PAGEOBJECT path, int fill, int stroke);
+void FPDFPage_InsertObject(FPDF_PAGE page, FPDF_PAGEOBJECT object);
 
 void FPDF_InitLibrary(void);
 FPDF_DOCUMENT FPDF_LoadMemDocument64(const void *bytes, size_t len, const char *password);
