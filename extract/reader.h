@@ -16,7 +16,7 @@
 #include <stdbool.h>
 
 /* Raise it when files of some kind are read better. All files are then read again. */
-#define READER_VERSION 5
+#define READER_VERSION 6
 #define READER_BYTES_MAX 160
 #define READER_LACKS_ANY "any"
 #define READER_CONVERTER " converter="
