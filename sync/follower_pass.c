@@ -391,12 +391,25 @@ static enum shoal_err set_readers(struct follower *f, struct errbuf *why)
     return rc;
 }
 
+static size_t count_slashes(const char *id)
+{
+    size_t count = 0;
+    for (; *id != '\0'; id++) {
+        count += *id == '/';
+    }
+    return count;
+}
+
+/* Upper files come first, since the first of several with one name gives it to its table. */
 static int compare_entries(const void *a, const void *b)
 {
     const struct tree_entry *x = *(struct tree_entry *const *)a;
     const struct tree_entry *y = *(struct tree_entry *const *)b;
-    return x->has_document != y->has_document ? y->has_document - x->has_document
-                                              : strcmp(x->id, y->id);
+    if (x->has_document != y->has_document) {
+        return y->has_document - x->has_document;
+    }
+    const size_t depths[] = { count_slashes(x->id), count_slashes(y->id) };
+    return depths[0] == depths[1] ? strcmp(x->id, y->id) : depths[0] < depths[1] ? -1 : 1;
 }
 
 /* Queues the files that are new or have changed by their paths, the edited ones first. */
