@@ -102,7 +102,7 @@ static enum shoal_err answer_all(struct json_value input, struct arena *arena, s
         if (b->kind != BLOCK_TABLE) {
             continue;
         }
-        rc = table_read(&document, i, arena, &d.tables[d.len]);
+        rc = table_read(&document, i, clock_real(), arena, &d.tables[d.len]);
         if (rc != SHOAL_OK) {
             return rc;
         }

@@ -2,6 +2,7 @@
 
 #include "base/scan.h"
 #include "base/utf8.h"
+#include "text/date_cell.h"
 
 #include <ctype.h>
 #include <inttypes.h>
@@ -149,8 +150,7 @@ static bool take_clock(struct slice *rest, struct clock_time *out)
     return out->len > 1;
 }
 
-/* Returns what stands before a time of day. The time stays local, so a zone behind it is ignored.
- */
+/* Returns what stands before a time of day. The time stays local; date_cell.h has its zone. */
 static struct slice without_time(struct slice text, struct clock_time *time)
 {
     const char *colon = memchr(text.data, ':', text.len);
@@ -159,8 +159,9 @@ static struct slice without_time(struct slice text, struct clock_time *time)
         at--;
     }
     struct slice rest = line_from(text, at);
+    const struct slice zone = date_cell_zone(text);
     if (at == 0 || !take_clock(&rest, time) || time->parts[0] > 23 ||
-        line_strip(rest, DIGITS " .:+-").len > strlen("CEST")) {
+        line_strip(zone.len > 0 ? zone : rest, DIGITS " .:+-").len > strlen("CEST")) {
         time->len = 0;
         return text;
     }
@@ -176,7 +177,7 @@ static struct slice without_time(struct slice text, struct clock_time *time)
 struct date_readings {
     uint32_t keys[DATE_ORDERS];
     struct clock_time time;
-    bool may_be_season;
+    bool may_be_season, has_short_year;
 };
 
 static bool find_readings(struct slice text, struct date_readings *out)
@@ -199,6 +200,11 @@ static bool find_readings(struct slice text, struct date_readings *out)
                                                          : 0;
         is_date = is_date || out->keys[order] != 0;
     }
+    size_t run = 0; /* of digits */
+    for (size_t i = 0; i < text.len && run < 4; i++) {
+        run = char_is_digit(text.data[i]) ? run + 1 : 0;
+    }
+    out->has_short_year = run < 4;
     out->may_be_season = text.len == strlen("2010-11") &&
                          line_has_only(slice_make(text.data, 4), DIGITS) &&
                          (out->keys[0] / 10000 + 1) % 100 == out->keys[0] / 100 % 100;
@@ -226,6 +232,7 @@ static void set_date(struct cell_reader *r, struct document_cell *cell,
     }
     cell->type = CELL_DATE;
     cell->value = keep(r, cell->text);
+    cell->unit = slice_from_str(d->has_short_year ? DATE_CELL_SHORT_YEAR : "");
 }
 
 static bool read_date(struct cell_reader *r, struct document_cell *cell, struct slice text,
@@ -275,7 +282,7 @@ static bool read_stored(struct cell_reader *r, struct document_cell *cell)
     if (cell->type == CELL_NUMBER && cell->unit.len == 0 && !slice_equal(cell->text, cell->value) &&
         number_parse(cell->text, DECIMAL_POINT, &shown)) {
         /* A format may show 1234567 as "$1,235k", and then "k" is not the unit of the value. */
-        const bool is_scaled = fabs(exact.value) > 500 * fabs(shown.value);
+        const bool is_scaled = exact.value != 0 && fabs(exact.value) >= 500 * fabs(shown.value);
         cell->unit = is_scaled ? number_find_currency(cell->text) : unit_of(r, &shown);
     }
     set_number(r, cell, &exact);

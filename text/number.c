@@ -236,6 +236,13 @@ static bool is_unit(struct slice text)
            !line_is_one_of(text, "st nd rd th");
 }
 
+/* A scale may stand before the currency, as in "1.2M USD" and "1,2 Mio. €". */
+static bool is_scaled_currency(struct slice text)
+{
+    const struct slice scale = line_strip(line_take(&text, ' '), ".");
+    return scale.len > 0 && is_unit(scale) && take_currency(&text).len > 0 && text.len == 0;
+}
+
 static struct slice without_footnote(struct slice text)
 {
     while (text.len > 3 && text.data[text.len - 1] == ')' && text.data[text.len - 3] == '(' &&
@@ -284,7 +291,7 @@ bool number_parse(struct slice text, enum decimal_mark mark, struct quantity *ou
     take_blanks(&rest);
     out->unit = line_trim(rest);
     out->value = has_minus || has_bracket ? -out->value : out->value;
-    return out->unit.len == 0 || is_unit(out->unit);
+    return out->unit.len == 0 || is_unit(out->unit) || is_scaled_currency(out->unit);
 }
 
 /* --- writing -------------------------------------------------------------------------------- */

@@ -215,7 +215,7 @@ static enum shoal_err doubt_units(struct answer_run *a)
         struct document d;
         if (!p->is_uncited) {
             TRY(passage_blocks(p, a->ctx->arena, &d));
-            is_doubted |= unit_column_is_in(&d, a->ctx->arena);
+            is_doubted |= unit_column_is_in(&d, a->ctx->clock, a->ctx->arena);
         }
     }
     if (!is_doubted || !out->is_generated) {

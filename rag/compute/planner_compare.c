@@ -1,6 +1,7 @@
 /* The condition that compares one column with another, as in "stock below the minimum". The second
  * column is called the yardstick. */
 #include "rag/compute/planner_state.h"
+#include "rag/tables/unit.h"
 
 #include <strings.h>
 
@@ -91,6 +92,22 @@ static size_t find_compared(struct query_planner *p, size_t term, size_t yardsti
     return count == 1 ? found : TABLE_NONE;
 }
 
+/* Returns what brings the cells of one column to the unit of the other, or 0. Bare numbers beside
+ * a column of units are taken to be in the unit of their row. */
+static double find_ratio(const struct typed_column *from, const struct typed_column *to)
+{
+    if (from->has_sure_units || to->has_sure_units) {
+        const struct typed_column *other = from->has_sure_units ? to : from;
+        return from->unit_column == to->unit_column ||
+               (other->unit.len == 0 && !other->has_mixed_units);
+    }
+    const struct cell_unit a = unit_read(from->unit);
+    const struct cell_unit b = unit_read(to->unit);
+    return from->has_mixed_units || to->has_mixed_units       ? 0
+           : a.kind == UNIT_UNKNOWN || b.kind == UNIT_UNKNOWN ? 1
+                                                              : unit_ratio(a, b);
+}
+
 bool planner__compare_columns(struct query_planner *p)
 {
     const bool is_more = planner__has(p, ROLE_MORE);
@@ -102,14 +119,18 @@ bool planner__compare_columns(struct query_planner *p)
     const size_t yardstick = take_yardstick(p, term);
     const size_t column = yardstick == TABLE_NONE ? TABLE_NONE : find_compared(p, term, yardstick);
     if (column == TABLE_NONE || p->shared.conditions_len == CONDITIONS_MAX || column == yardstick ||
-        planner__names_row(p) || p->table->columns[column].has_mixed_units ||
-        p->table->columns[yardstick].has_mixed_units) {
+        planner__names_row(p)) {
+        return false;
+    }
+    const double ratio = find_ratio(&p->table->columns[yardstick], &p->table->columns[column]);
+    if (ratio == 0) {
         return false;
     }
     p->shared.conditions[p->shared.conditions_len++] = (struct table_condition){
         .column = column,
         .test = is_more ? TEST_MORE : TEST_LESS,
         .is_negated = planner__take_negation(p, comparative, column),
+        .number = ratio,
         .other_column = yardstick,
     };
     p->out->used |= p->question->phrases[comparative];

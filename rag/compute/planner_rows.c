@@ -1,6 +1,7 @@
 /* The conditions of a query: named values, comparisons, and their negations. */
 #include "base/scan.h"
 #include "rag/compute/planner_state.h"
+#include "rag/tables/unit.h"
 
 #include <math.h>
 
@@ -237,6 +238,34 @@ static double stated_scale(const struct query_planner *p, struct slice text)
     return 1;
 }
 
+/* Uses the word at `term` if it is a unit or a scale of the number before it, and returns what
+ * brings that number to the column's unit. Else it returns 0. */
+static double take_unit(struct query_planner *p, size_t term, const struct typed_column *c)
+{
+    const struct word_token *t = &p->question->tokens[term];
+    const char *text = p->question->text.data;
+    size_t end = t->end;
+    if (text[t->begin] == '%' || t->is_number || (c->unit.len == 0 && !c->is_converted)) {
+        return 0;
+    }
+    if (term + 1 < p->question->len && text[end] == '/' && t[1].begin == end + 1) { /* "km/h" */
+        end = t[1].end;
+    }
+    const struct slice word = slice_make(text + t->begin, end - t->begin);
+    /* "In" may begin another phrase. The scale of a report may stand in its caption. */
+    const bool may_convert = slice_is(word, "in") ? term + 1 == p->question->len
+                                                  : c->is_converted || unit_scale(word) == 0 ||
+                                                        unit_read(c->unit).kind == UNIT_PHYSICAL;
+    const double ratio = may_convert ? unit_ratio_of_literal(word, c->unit) : 0;
+    const term_set terms = term_bit(term) | (end > t->end ? term_bit(term + 1) : 0);
+    for (size_t i = 0; i < p->links_len && ratio > 0; i++) {
+        const bool is_unit = (p->links[i].own & ~terms) == 0 && !p->links[i].names_columns;
+        p->uses[i] = is_unit ? LINK_DROPPED : p->uses[i];
+    }
+    p->out->used |= ratio > 0 ? terms : 0;
+    return ratio;
+}
+
 /* Uses the number at `term`, with the scale or unit behind it. */
 static bool take_number(struct query_planner *p, size_t term, size_t column, double *out)
 {
@@ -250,11 +279,23 @@ static bool take_number(struct query_planner *p, size_t term, size_t column, dou
     const bool has_minus = before.len > 1 && memcmp(before.data + before.len - 2, " -", 2) == 0;
     *out = has_minus ? -n.value : n.value;
     p->out->used |= term_bit(term);
+    const struct typed_column *c =
+        &p->table->columns[column == TABLE_EACH_CELL ? p->table->columns_len - 1 : column];
+    const bool is_each = column == TABLE_EACH_CELL;
+    const double ratio = term + 1 == q->len || (is_each && !c->is_converted)
+                             ? 0
+                             : take_unit(p, term + 1, c);
+    if (ratio > 0) {
+        *out = unit_apply(*out, ratio);
+        return true;
+    }
+    /* A bare number may be meant in any of the units that the cells show. */
+    if ((c->is_converted || c->unit_ratios != NULL) && unit_read(c->unit).kind == UNIT_PHYSICAL) {
+        return *out == 0;
+    }
     if (term + 1 == q->len) {
         return true;
     }
-    const struct typed_column *c =
-        &p->table->columns[column == TABLE_EACH_CELL ? p->table->columns_len - 1 : column];
     const double scale = scale_of(q->roles[term + 1]);
     const bool is_in_cells = c->values_len > 1 && token_is_in(t + 1, c->values[1].text);
     if (scale > 1 && !is_in_cells) {

@@ -136,6 +136,9 @@ bool table_answer_is_equal(const struct table *t, const struct table_answer *a,
 
 bool table_answer_is_sound(const struct table_query *q, const struct table_result *r)
 {
+    if (r->first.compares_mixed_units || r->second.compares_mixed_units) {
+        return false;
+    }
     if (q->aggregate == AGGREGATE_COUNT) {
         return q->arithmetic < ARITHMETIC_PERCENT_CHANGE || r->second.value != 0;
     }

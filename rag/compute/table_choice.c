@@ -232,7 +232,7 @@ static enum shoal_err ask_own_rows(struct table_search *s, struct table_candidat
     enum shoal_err rc = SHOAL_OK;
     for (uint32_t i = 0; i < d->blocks_len && rc == SHOAL_OK; i++) {
         if (d->blocks[i].kind == BLOCK_TABLE) {
-            rc = table_read(d, i, s->arena, &c.table);
+            rc = table_read(d, i, s->scope.ctx->clock, s->arena, &c.table);
             rc = rc == SHOAL_OK ? add_candidate(s, &c) : rc;
         }
     }

@@ -4,11 +4,13 @@
 #include "base/scan.h"
 #include "rag/tables/unit_column.h"
 #include "text/date.h"
+#include "text/date_cell.h"
 #include "text/decimal.h"
 
 #include <math.h>
 #include <stdlib.h>
 
+#define DAY_S 86400
 #define YEAR_GROUPS 13 /* a year alone, and with each month */
 
 /* A cell that has only a year or a month covers all of it. */
@@ -84,7 +86,7 @@ struct cell_group {
     size_t cells, numbers;
     uint32_t unit;
     bool has_mixed_units;
-    uint32_t row_unit; /* as unit_column_at() */
+    uint32_t row_unit; /* as unit_column_unsure_id() */
     bool has_mixed_row_units;
 };
 
@@ -95,6 +97,7 @@ struct table_scan {
     enum total_rows totals;
     size_t row;
     const struct table_value *unsure; /* among the cells that were read for the current one */
+    uint32_t compared_unit;
     struct cell_group all, *groups;
     struct selected_item *items;
     struct selected *out;
@@ -122,24 +125,39 @@ static uint32_t read_date(struct table_scan *s, size_t column)
            100 * (is_number ? (unsigned)month->number : date_month(line_strip(month->text, ".")));
 }
 
-/* A date is ordered by its key. */
-static double read_number(struct table_scan *s, size_t column)
+/* Returns the key of the day in UTC, and the time as its fraction. */
+static double moment_of(const struct table_value *v)
+{
+    const int64_t second = (date_cell_seconds(table_exact(v)) % DAY_S + DAY_S) % DAY_S;
+    return table_date_key(table_exact(v)) + (double)second / DAY_S;
+}
+
+/* A date is ordered by its key. In a column with time zones it is ordered by its moment. */
+static double read_own_number(struct table_scan *s, size_t column)
 {
     const struct table_value *v = table_cell(s->table, s->row, column);
     if (s->table->columns[column].kind == COLUMN_DATE) {
         const uint32_t date = read_date(s, column);
-        return date == 0 ? (double)NAN : date;
+        const bool has_zones = s->table->columns[column].unit.len > 0 && v->type == CELL_DATE;
+        return date == 0 ? (double)NAN : has_zones ? moment_of(v) : date;
     }
     s->unsure = v->is_unread || v->is_guessed ? v : s->unsure;
     return s->table->is_report && number_is_nil(v->text) ? 0 : v->number;
 }
 
+static double read_number(struct table_scan *s, size_t column)
+{
+    return unit_apply(read_own_number(s, column), unit_column_ratio(s->table, s->row, column));
+}
+
 static bool passes(struct table_scan *s, const struct table_condition *c, size_t column)
 {
     if (c->test >= TEST_EQUAL) {
-        const double x = read_number(s, column);
-        const double y = c->other_column == TABLE_GROUP ? c->number
-                                                        : read_number(s, c->other_column);
+        const double x = c->other_column == TABLE_GROUP ? read_number(s, column)
+                                                        : read_own_number(s, column);
+        const double y = c->other_column == TABLE_GROUP
+                             ? c->number
+                             : unit_apply(read_own_number(s, c->other_column), c->number);
         return x < y   ? c->test == TEST_LESS || c->test == TEST_AT_MOST
                : x > y ? c->test == TEST_MORE || c->test == TEST_AT_LEAST
                        : x == y && c->test != TEST_LESS && c->test != TEST_MORE;
@@ -223,17 +241,38 @@ static size_t find_group(struct table_scan *s, uint32_t *date)
     return *date / 10000 * YEAR_GROUPS + *date / 100 % 100 % YEAR_GROUPS;
 }
 
+/* A report's cells are compared with one number, so they must agree in their unit. */
+static void note_compared(struct table_scan *s, const struct table_selection *selection,
+                          size_t column)
+{
+    bool is_compared = false;
+    for (size_t i = 0; i < selection->conditions_len; i++) {
+        const struct table_condition *c = &selection->conditions[i];
+        if (c->column == TABLE_EACH_CELL) {
+            is_compared |= c->test >= TEST_EQUAL && c->number != 0;
+        } else if (passes(s, c, c->column) == c->is_negated) {
+            return;
+        }
+    }
+    const uint32_t unit = is_compared ? unit_column_id(s->table, s->row, column) : 0;
+    s->out->compares_mixed_units |= unit != 0 && s->compared_unit != 0 && unit != s->compared_unit;
+    s->compared_unit = unit != 0 ? unit : s->compared_unit;
+}
+
 static bool add_cell(struct table_scan *s, const struct table_selection *selection, size_t column)
 {
     const bool is_row = column == TABLE_NONE;
+    if (!is_row && s->table->is_report) {
+        note_compared(s, selection, column);
+    }
     if ((!is_row && s->table->columns[column].cells[s->row] == 0) ||
         !is_selected(s, selection, column)) {
         return false;
     }
     struct selected_item item = { s->row, column, is_row ? 1 : read_number(s, column), 0 };
     const size_t group = find_group(s, &item.date);
-    const uint32_t unit = is_row ? 0 : table_cell(s->table, s->row, column)->unit;
-    const uint32_t row_unit = is_row ? 0 : unit_column_at(s->table, s->row, column);
+    const uint32_t unit = is_row ? 0 : unit_column_id(s->table, s->row, column);
+    const uint32_t row_unit = is_row ? 0 : unit_column_unsure_id(s->table, s->row, column);
     /* A cell that is only shown need not be understood. */
     if (s->out->unsure == NULL && table_query_calculates(s->query)) {
         s->out->unsure = s->unsure;

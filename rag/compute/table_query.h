@@ -31,7 +31,8 @@ struct table_condition {
     enum table_test test;
     bool is_negated;
     double number;
-    size_t other_column; /* Its number stands in place of `number`. TABLE_GROUP: there is none. */
+    /* Its number, times `number`, stands in place of `number`. TABLE_GROUP: there is none. */
+    size_t other_column;
     uint32_t values[CONDITION_VALUES_MAX];
     size_t values_len;
 };
@@ -89,7 +90,8 @@ struct selected {
     double value;         /* the aggregate, or else the sum */
     uint32_t unit;        /* of the numbers, as in struct table_value */
     bool has_mixed_units; /* Numbers that are added or ranked differ in their unit. */
-    /* These two are about the units that another column names (tables/unit_column.h). */
+    bool compares_mixed_units;
+    /* These two are about the units that another column may name (tables/unit_column.h). */
     uint32_t row_unit;
     bool has_mixed_row_units;
     /* The result depends on this cell, which is unread, guessed or too coarse a date. May be NULL.

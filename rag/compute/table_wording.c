@@ -2,6 +2,7 @@
 
 #include "base/scan.h"
 #include "base/utf8.h"
+#include "rag/tables/unit_column.h"
 #include "text/date.h"
 #include "text/decimal.h"
 
@@ -70,11 +71,23 @@ static void take_form(const struct table *t, const struct selected_item *items, 
         if (!number_parse(cell->text, t->mark, &n)) {
             n = (struct quantity){ .unit = slice_from_str(cell->type == CELL_DURATION ? "h" : "") };
         }
+        const struct typed_column *column = &t->columns[items[i].column];
+        if ((column->is_converted && column->shared_scale == 0) || column->has_sure_units) {
+            const struct slice unit = column->unit_ratios != NULL
+                                          ? column->unit
+                                          : unit_column_written(t, items[i].row, items[i].column);
+            const bool is_kept = slice_equal(n.unit, unit) || n.unit.len == 0;
+            n.decimals = is_kept && column->unit_ratios == NULL ? n.decimals : 0;
+            n.unit = slice_equal(n.currency, unit) ? SLICE_LIT("") : unit;
+        }
         form->decimals = n.decimals > form->decimals && n.decimals <= ZEROS_SHOWN_MAX
                              ? n.decimals
                              : form->decimals;
         form->is_grouped = form->is_grouped || n.is_grouped;
         if (form->currency.len + form->unit.len == 0) {
+            const bool is_scaled = column->shared_scale > 0 && !column->has_sure_units &&
+                                   n.unit.len > 0;
+            form->scale = is_scaled ? llround(log10(column->shared_scale)) : 0;
             form->currency = n.currency;
             form->unit = n.currency.len + n.unit.len > 0 || t->is_report ||
                                  !t->columns[items[i].column].has_mixed_units
@@ -84,10 +97,19 @@ static void take_form(const struct table *t, const struct selected_item *items, 
     }
 }
 
+/* Returns the value in the scale of the form's unit, such as "million", and clears that scale. */
+static double take_scale(struct quantity *form, double value)
+{
+    const double ratio = pow(10, (double)-form->scale);
+    form->scale = 0;
+    return unit_apply(value, ratio);
+}
+
 /* It shows up to RESULT_DIGITS_MAX digits, but no more zeros at the end than the cells have. */
 static void put_number(const struct answer_writer *w, struct quantity form, double value)
 {
     const unsigned own = form.decimals;
+    value = take_scale(&form, value);
     form.decimals = (unsigned)fmin(fmax(RESULT_DIGITS_MAX - 1 - floor(log10(fabs(value))), 0),
                                    2 * RESULT_DIGITS_MAX);
     while (form.decimals > own && fmod(round(fabs(value) * pow(10, form.decimals)), 10) == 0) {
@@ -101,6 +123,7 @@ static void put_number(const struct answer_writer *w, struct quantity form, doub
 /* A small quotient keeps three digits. A half is rounded up, also where its binary form is less. */
 static void put_quotient(const struct answer_writer *w, struct quantity form, double value)
 {
+    value = take_scale(&form, value);
     const double zeros = value == 0 || fabs(value) >= 0.1 ? 0 : -floor(log10(fabs(value)));
     const double scale = pow(10, fmax(RESULT_DECIMALS + zeros, form.decimals));
     put_number(w, form, round(value * scale * (1 + 2 * DBL_EPSILON)) / scale);
@@ -150,7 +173,8 @@ static void put_scale(const struct answer_writer *w, const struct selected *s)
 {
     const struct table *t = w->table;
     if (s->items_len == 0 || s->items[0].column == TABLE_NONE ||
-        t->columns[s->items[0].column].kind != COLUMN_NUMBER) {
+        t->columns[s->items[0].column].kind != COLUMN_NUMBER ||
+        t->columns[s->items[0].column].is_converted) {
         return;
     }
     const struct slice cell = table_cell(t, s->items[0].row, s->items[0].column)->text;

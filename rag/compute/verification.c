@@ -78,7 +78,7 @@ static void check_cells(const struct verifier *v, const struct selected *s)
     }
 }
 
-/* The unit of "over 100 m" may have been taken for a condition, so the result proves nothing. */
+/* The unit of "over 100 bags" may have been taken for a condition, so the result proves nothing. */
 static void check_comparisons(const struct verifier *v, const struct table_selection *s)
 {
     for (size_t k = 0; k < s->conditions_len; k++) {
@@ -86,7 +86,11 @@ static void check_comparisons(const struct verifier *v, const struct table_selec
         for (size_t i = 0; c->test >= TEST_EQUAL && i < v->table->columns_len; i++) {
             const bool is_compared = c->column == i || c->other_column == i ||
                                      (c->column == TABLE_EACH_CELL && table_selection_has(s, i));
-            guess_if(v, is_compared && v->table->columns[i].unit_column != 0, UNIT_COLUMN_DOUBT);
+            const struct typed_column *column = &v->table->columns[i];
+            guess_if(v,
+                     is_compared && column->unit_column != 0 &&
+                         (!column->has_sure_units || c->other_column != TABLE_GROUP),
+                     UNIT_COLUMN_DOUBT);
         }
     }
 }

@@ -1,8 +1,9 @@
 #include "rag/tables/sql.h"
 
 #include "base/scan.h"
+#include "base/scope.h"
 #include "base/utf8.h"
-#include "rag/tables/sql_table.h"
+#include "rag/tables/sql_units.h"
 
 #include <inttypes.h>
 #include <stdarg.h>
@@ -70,27 +71,34 @@ static void warn_of_column(const struct sql_table *s, size_t column, struct json
         sql_warn(w, "%s.%s: ambiguous cells (%zu) were guessed; %s__text has them as written",
                  s->series.name, name, c->guessed, name);
     }
-    if (c->is_lossy && c->unit.len > 0 && !is_written) {
-        sql_warn(w, "%s.%s: the numbers are in \"%.*s\"", s->series.name, name, (int)c->unit.len,
-                 c->unit.data);
-    }
-    if (c->has_mixed_units && !is_written) {
-        sql_warn(w, "%s.%s: the cells have different units; %s__unit has them", s->series.name,
-                 name, name);
+    /* A number is in a unit that its cell may not show. */
+    const bool is_plain = c->unit.len == 0 || number_find_currency(c->unit).len == c->unit.len;
+    if (s->units[column].is_converted ||
+        ((c->is_converted || (c->is_lossy && c->type == CELL_NUMBER)) && !is_plain &&
+         !is_written)) {
+        sql_warn(w, "%s.%s: the %s are in \"%.*s\"", s->series.name, name,
+                 c->type == CELL_DATE            ? "times"
+                 : s->units[column].is_converted ? "numbers in calculations"
+                                                 : "numbers",
+                 (int)c->unit.len, c->unit.data);
+    } else if (c->is_converted && c->has_mixed_units && !is_written) {
+        sql_warn(w, "%s.%s: the values are in the units that %s__unit has", s->series.name, name,
+                 name);
     }
 }
 
-/* Returns whether the query may add up amounts whose units stand in another column. */
+/* Returns whether the query may add up amounts whose units may stand in another column. */
 static bool warn_of_units(const struct sql_query *q, const struct sql_table *s,
                           struct json_writer *w)
 {
     const struct table *t = &s->loaded->table;
     bool is_mixed = false;
     for (size_t c = 0; c < t->columns_len; c++) {
-        const char *units = t->columns[c].unit_column == 0 ? NULL
-                                                           : s->names[t->columns[c].unit_column];
+        const char *units = t->columns[c].unit_column == 0 || t->columns[c].has_sure_units
+                                ? NULL
+                                : s->names[t->columns[c].unit_column];
         if (s->is_read[c] && units != NULL && !sql_query_separates(q, units)) {
-            sql_warn(w, "%s.%s: the rows have different units; group or convert by %s",
+            sql_warn(w, "%s.%s: the rows may have different units; group or convert by %s",
                      s->series.name, s->names[c], units);
             is_mixed = true;
         }
@@ -192,7 +200,8 @@ static int prepare(struct sql_tables *all, struct slice query, sqlite3_stmt **ou
 {
     const char *rest = NULL;
     sqlite3_stmt *second = NULL;
-    if (sql_sandbox_open(&all->sandbox) != SQLITE_OK || sql_tables_offer(all) != SQLITE_OK) {
+    if (sql_sandbox_open(&all->sandbox) != SQLITE_OK || sql_tables_offer(all) != SQLITE_OK ||
+        sql_units_register(all->sandbox.db) != SQLITE_OK) {
         return SQLITE_NOMEM;
     }
     const int rc = sqlite3_prepare_v2(all->sandbox.db, query.data, (int)query.len, out, &rest);
@@ -209,20 +218,17 @@ static int prepare(struct sql_tables *all, struct slice query, sqlite3_stmt **ou
     return all->sandbox.is_denied ? SQLITE_AUTH : SQLITE_OK;
 }
 
-/* Makes the statement again, with sums that refuse unlike units, and with texts where they are
- * looked for. *out stays NULL if it has neither, or if a subquery does not hand the hidden columns
- * on, and then a warning must do. */
-static int prepare_with_facets(struct sql_tables *all, sqlite3_stmt **out)
+/* Makes the statement again as sql_units.h has planned it, with texts where they are looked for.
+ * *out stays NULL if nothing changes. */
+static int prepare_changed(struct sql_tables *all, bool has_facets, sqlite3_stmt **out)
 {
-    struct buf text;
-    buf_init(&text, INT32_MAX);
-    sql_query_put_facets(&all->query, &text);
-    const int rc = text.failed != SHOAL_OK ? SQLITE_NOMEM
-                   : text.len > all->query.text.len
-                       ? sqlite3_prepare_v2(all->sandbox.db, text.data, (int)text.len, out, NULL)
-                       : SQLITE_OK;
-    buf_release(&text);
-    return rc == SQLITE_ERROR ? SQLITE_OK : rc;
+    SCOPED(buf_release) struct buf text = buf_make(INT32_MAX);
+    all->failed = sql_units_plan(all, has_facets);
+    sql_query_put(&all->query, &text);
+    return all->failed != SHOAL_OK || text.failed != SHOAL_OK ? SQLITE_NOMEM
+           : slice_equal(buf_slice(&text), all->query.text)
+               ? SQLITE_OK
+               : sqlite3_prepare_v2(all->sandbox.db, text.data, (int)text.len, out, NULL);
 }
 
 static void put_row(sqlite3_stmt *statement, struct json_writer *w)
@@ -272,12 +278,21 @@ static enum shoal_err put_result(struct sql_tables *all, sqlite3_stmt *asked,
         code = sqlite3_step(statement);
     }
     json_end_array(&w);
+    all->failed = all->failed != SHOAL_OK ? all->failed : sql_units_check(all);
+    code = all->failed != SHOAL_OK ? SQLITE_ERROR : code;
     const size_t warnings_at = text.len;
     json_writer_init(&w, &text);
     json_begin_array(&w);
-    warn_of_query(&all->query, statement != asked, &w);
+    warn_of_query(&all->query, all->has_facets, &w);
     for (const struct sql_table *s = all->used; s != NULL; s = s->next) {
         const struct stored_table *other = table_list_left_out(&all->list, &s->series);
+        const struct stored_table *namesake = table_list_namesake(&all->list, &s->series);
+        if (namesake != NULL) {
+            sql_warn(&w, "%s: it is the table of %.*s; that of %.*s is %s", s->series.name,
+                     (int)s->series.tables->document.len, s->series.tables->document.data,
+                     (int)namesake->document.len, namesake->document.data, namesake->name);
+            table_list_add_provenance(namesake, 1, arena, &read);
+        }
         warn_of_table(s, other, &w);
         has_mixed_units |= warn_of_units(&all->query, s, &w);
         is_unconfirmed |= s->loaded->table.is_unconfirmed;
@@ -333,7 +348,11 @@ static enum shoal_err run(const struct table_scope *scope, const struct table_li
         TRY(table_list_read(scope, 0, &all.list, why));
     }
     int code = prepare(&all, query, &statement);
-    code = code == SQLITE_OK ? prepare_with_facets(&all, &checked) : code;
+    if (code == SQLITE_OK) {
+        code = prepare_changed(&all, true, &checked);
+        /* A subquery does not hand the hidden columns on. */
+        code = code == SQLITE_ERROR ? prepare_changed(&all, false, &checked) : code;
+    }
     const enum shoal_err rc = code == SQLITE_OK
                                   ? put_result(&all, statement,
                                                checked != NULL ? checked : statement, limit, out)

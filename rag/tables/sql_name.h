@@ -39,6 +39,12 @@ static inline bool sql_is_numeric(const struct typed_column *c)
            (c->role != COLUMN_IDENTIFIER || c->has_only_integers);
 }
 
+/* SQL has the amounts beside a column of units as they are written, even if those convert. */
+static inline bool sql_has_mixed_units(const struct typed_column *c)
+{
+    return c->type != CELL_TEXT && (c->has_mixed_units || c->has_sure_units);
+}
+
 /* The form in which a query gets a column's cells. */
 enum sql_form {
     FORM_VALUES,  /* A cell that has no value is NULL. */

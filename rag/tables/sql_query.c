@@ -1,6 +1,6 @@
 #include "rag/tables/sql_query.h"
 
-#include "base/scan.h"
+#include "rag/tables/sql_token.h"
 
 #include <ctype.h>
 
@@ -8,16 +8,6 @@
 #define TEXT_FUNCTIONS \
     "using substr lower upper length trim replace instr group_concat time strftime"
 #define COMPARISONS "= == <> != < <= > >="
-
-/* `words` is in lower case, with a blank between two. */
-static bool is(const struct sql_token *t, const char *words)
-{
-    char word[16];
-    for (size_t i = 0; i < t->source.len && i < sizeof(word); i++) {
-        word[i] = (char)tolower((unsigned char)t->source.data[i]);
-    }
-    return t->source.len <= sizeof(word) && line_is_one_of(slice_make(word, t->source.len), words);
-}
 
 static bool is_word(char c)
 {
@@ -80,24 +70,6 @@ bool sql_query_read(struct slice text, struct arena *arena, struct sql_query *ou
     return true;
 }
 
-static bool begins_with(const struct sql_token *t, struct slice name)
-{
-    return t->kind == TOKEN_NAME && name.data != NULL && t->text.len >= name.len &&
-           strncasecmp(t->text.data, name.data, name.len) == 0;
-}
-
-static bool is_use(const struct sql_token *t, struct slice name)
-{
-    return begins_with(t, name) && t->text.len == name.len && !is(t - 1, "from join as") &&
-           !is(t + 1, ". (");
-}
-
-/* Returns the first token of "t.column". */
-static const struct sql_token *qualified(const struct sql_token *t)
-{
-    return is(t - 1, ".") ? t - 2 : t;
-}
-
 /* Adds the use of the operand between two tokens. Returns false if it may be a calculation. */
 static bool add_use(const struct sql_token *before, const struct sql_token *after,
                     const struct sql_token *open, struct sql_uses *uses)
@@ -130,21 +102,7 @@ static bool add_use(const struct sql_token *before, const struct sql_token *afte
     return is(open - 1, TEXT_FUNCTIONS);
 }
 
-/* A sum of an expression is marked only with `is_deep`. */
-static void mark_sum(const struct sql_token *t, bool is_deep)
-{
-    const struct sql_token *open = t->open;
-    while (open != NULL && !is(open - 1, "sum total avg median")) {
-        open = open->open;
-    }
-    if (open != NULL && open->close != NULL && !is(open + 1, "distinct") &&
-        (is_deep || (qualified(t) - 1 == open && t + 1 == open->close))) {
-        open->close->added = t;
-    }
-}
-
-/* `c` is NULL for an alias. A query that looks at the units may convert them itself. */
-static void add_uses(const struct sql_query *q, struct slice name, const struct typed_column *c,
+static void add_uses(const struct sql_query *q, struct slice name, bool is_alias,
                      struct sql_uses *uses)
 {
     bool has_facet = false;
@@ -158,19 +116,16 @@ static void add_uses(const struct sql_query *q, struct slice name, const struct 
         const struct sql_token *as = t + 1 + is(t + 1, ")");
         uses->as_value |= !add_use(qualified(t) - 1, t + 1, t->open, uses) || has_facet;
         uses->in_order |= t > q->order;
-        if (c != NULL && is(as, "as")) {
-            add_uses(q, as[1].text, NULL, uses);
-        }
-        if (c != NULL && c->has_mixed_units) {
-            mark_sum(t, c->is_lossy && !has_facet);
+        if (!is_alias && is(as, "as")) {
+            add_uses(q, as[1].text, true, uses);
         }
     }
 }
 
-struct sql_uses sql_query_uses(struct sql_query *q, const char *name, const struct typed_column *c)
+struct sql_uses sql_query_uses(const struct sql_query *q, const char *name)
 {
     struct sql_uses uses = q->uses;
-    add_uses(q, slice_from_str(name), c, &uses);
+    add_uses(q, slice_from_str(name), false, &uses);
     return uses;
 }
 
@@ -237,7 +192,7 @@ void sql_query_mark_written(struct sql_query *q, const char *name, bool texts, b
     }
 }
 
-void sql_query_put_facets(const struct sql_query *q, struct buf *out)
+void sql_query_put(const struct sql_query *q, struct buf *out)
 {
     const char *at = q->text.data;
     for (const struct sql_token *t = q->tokens; t < q->end; t++) {
@@ -247,6 +202,10 @@ void sql_query_put_facets(const struct sql_query *q, struct buf *out)
                              (int)(t->added->source.data - table), table, (int)t->added->text.len,
                              t->added->text.data);
             at = t->source.data;
+        } else if (t->instead != NULL) {
+            (void)buf_printf(out, "%.*s %s ", (int)(qualified(t)->source.data - at), at,
+                             t->instead);
+            at = t->source.data + t->source.len;
         } else if (t->is_written) {
             (void)buf_printf(out, "%.*s %.*s__text ", (int)(t->source.data - at), at,
                              (int)t->text.len, t->text.data);

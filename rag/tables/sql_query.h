@@ -21,6 +21,9 @@ struct sql_token {
     struct slice text, source;      /* without its quotation marks, and with them */
     struct sql_token *open, *close; /* the parenthesis around it; that which ends this one */
     const struct sql_token *added;  /* A sum of this column ends here. */
+    const char *instead;            /* SQL that replaces it, and the table's name before it */
+    bool has_like_unit;             /* It meets a column with the same unit in each row. */
+    bool is_followed;               /* sql_mixing.c has seen this use of an alias. */
     bool is_written;                /* This use of a column needs its text. */
     enum { TOKEN_NAME = 1, TOKEN_NUMBER, TOKEN_STRING, TOKEN_SIGN } kind;
 };
@@ -35,15 +38,15 @@ struct sql_query {
 
 /* Takes any text, which it borrows. Returns false without memory. */
 bool sql_query_read(struct slice text, struct arena *arena, struct sql_query *out);
-/* Finds the uses of the column and of its aliases, and marks its sums if its units differ. */
-struct sql_uses sql_query_uses(struct sql_query *q, const char *name, const struct typed_column *c);
+/* Finds the uses of the column and of its aliases. */
+struct sql_uses sql_query_uses(const struct sql_query *q, const char *name);
 /* Returns whether the query groups by the column, or tests it for single values. */
 bool sql_query_separates(const struct sql_query *q, const char *name);
 /* For a column that the query gets as values: marks its uses in LIKE and in functions of texts, and
  * those where it equals a string, as far as each kind is asked for. It borrows the name. */
 void sql_query_mark_written(struct sql_query *q, const char *name, bool texts, bool literals);
-/* Appends the query with the unit as the second argument of each marked sum, and the column's text
- * in each marked use. */
-void sql_query_put_facets(const struct sql_query *q, struct buf *out);
+/* Appends the query with the unit as the second argument of each marked sum, the column's text in
+ * each marked use, and the replacements. */
+void sql_query_put(const struct sql_query *q, struct buf *out);
 
 #endif

@@ -36,6 +36,11 @@ static int must_stop(void *arg)
     return s->is_late || s->is_full || s->is_stopped;
 }
 
+bool sql_sandbox_must_stop(struct sql_sandbox *s)
+{
+    return must_stop(s) != 0;
+}
+
 /* --- memory ----------------------------------------------------------------------------------- */
 
 bool sql_sandbox_await_memory(struct sql_sandbox *s, int64_t bytes)

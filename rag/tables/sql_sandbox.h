@@ -42,6 +42,8 @@ void sql_sandbox_count_memory(void);
 /* Ends all queries of a process that is stopping, at this time. Any thread. */
 void sql_sandbox_stop_all(uint64_t at_ns);
 
+/* Returns whether the query is over a bound, which sql_sandbox_error() then explains. */
+bool sql_sandbox_must_stop(struct sql_sandbox *s);
 /* Waits until the query may take so many more bytes (sql_memory.h). False: it has to stop. */
 bool sql_sandbox_await_memory(struct sql_sandbox *s, int64_t bytes);
 /* Returns SQLite's code. The sandbox must be closed, also after an error. */

@@ -3,6 +3,7 @@
 #include "base/hash.h"
 #include "base/mem.h"
 #include "base/scan.h"
+#include "rag/tables/unit_column.h"
 #include "text/decimal.h"
 
 #include <math.h>
@@ -56,7 +57,7 @@ static const char *choose_form(struct sql_query *q, const char *name, const stru
     if (!sql_is_numeric(c) && c->type != CELL_DATE) {
         return "TEXT";
     }
-    const struct sql_uses uses = sql_query_uses(q, name, c);
+    const struct sql_uses uses = sql_query_uses(q, name);
     const bool is_clock = c->type == CELL_DURATION;
     const bool is_iso = c->type == CELL_DATE && (uses.as_text || uses.literal.len > 0);
     const bool may_spell = c->type == CELL_DATE ? uses.literal.len > 0
@@ -124,8 +125,11 @@ static enum shoal_err load(struct sql_tables *all, const char *name, struct sql_
         struct stored_table *t = &all->list.tables[i];
         if (i < all->list.len && strcmp(all->list.series[i].name, name) == 0) {
             s->series = all->list.series[i];
-        } else if (strcmp(t->name, name) == 0) {
-            s->series = (struct table_series){ .name = t->name, .tables = t, .len = 1 };
+        } else if (strcmp(t->name, name) == 0 ||
+                   (t->path_name != NULL && strcmp(t->path_name, name) == 0)) {
+            s->series = (struct table_series){
+                .name = strcmp(t->name, name) == 0 ? t->name : t->path_name, .tables = t, .len = 1
+            };
         }
     }
     if (!sql_sandbox_await_memory(&all->sandbox, LOAD_FACTOR * text_bytes(&s->series))) {
@@ -326,6 +330,17 @@ static void give_value(sqlite3_context *ctx, const struct typed_column *c, enum 
     }
 }
 
+/* Zero is the same in any unit. */
+static void note_unit(struct read_units *u, const struct table *t, size_t row, size_t column)
+{
+    const struct table_value *v = table_cell(t, row, column);
+    const uint32_t unit = unit_column_written_id(t, row, column);
+    if (unit != 0 && v->number != 0 && v->type == t->columns[column].type &&
+        (u->len == 0 || (u->len == 1 && unit != unit_column_written_id(t, u->rows[0], column)))) {
+        u->rows[u->len++] = row;
+    }
+}
+
 static int give_column(sqlite3_vtab_cursor *base, sqlite3_context *ctx, int at)
 {
     struct sql_table *s = (struct sql_table *)base->pVtab;
@@ -339,8 +354,11 @@ static int give_column(sqlite3_vtab_cursor *base, sqlite3_context *ctx, int at)
         s->is_read[column] |= facet == FACET_VALUE;
         if (facet == FACET_VALUE || facet == FACET_FILLED) {
             give_value(ctx, &t->columns[column], s->forms[column], v);
+            if (s->units[column].mixing != NULL) {
+                note_unit(&s->units[column], t, row, column);
+            }
         } else {
-            give_text(ctx, facet == FACET_TEXT ? v->text : table_unit(v));
+            give_text(ctx, facet == FACET_TEXT ? v->text : unit_column_written(t, row, column));
         }
         return SQLITE_OK;
     }
@@ -390,6 +408,10 @@ int sql_tables_offer(struct sql_tables *all)
     for (size_t i = 0; i < list->len + list->tables_len && rc == SQLITE_OK; i++) {
         const char *name = i < list->len ? list->series[i].name : list->tables[i - list->len].name;
         rc = sqlite3_create_module(all->sandbox.db, name, &module, all);
+    }
+    for (size_t i = 0; i < list->tables_len && rc == SQLITE_OK; i++) {
+        const char *name = list->tables[i].path_name;
+        rc = name == NULL ? rc : sqlite3_create_module(all->sandbox.db, name, &module, all);
     }
     return rc;
 }

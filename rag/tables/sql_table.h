@@ -12,6 +12,13 @@
 
 #define SQL_TABLES_MIB_MAX 2048 /* in memory, for one query */
 
+/* What a query does with a column of mixed units (sql_units.h). */
+struct read_units {
+    const char *mixing; /* as sql_mixing_find() */
+    bool is_converted;
+    size_t rows[2], len; /* The run has read these, which differ in their unit. */
+};
+
 struct sql_table {
     sqlite3_vtab base;
     struct table_series series;
@@ -20,6 +27,7 @@ struct sql_table {
     enum sql_form forms[TABLE_COLUMNS_MAX];
     uint32_t *indexes[TABLE_COLUMNS_MAX];
     bool is_read[TABLE_COLUMNS_MAX]; /* The query has read a value of the column. */
+    struct read_units units[TABLE_COLUMNS_MAX];
     bool hides_totals;
     struct sql_table *next;
 };
@@ -29,8 +37,9 @@ struct sql_tables {
     const struct table_scope *scope;
     struct table_list list;
     struct sql_query query;
+    bool has_facets;        /* The statement has the hidden columns that the query needs. */
     struct sql_table *used; /* The owner gives their references back. */
-    enum shoal_err failed;  /* A table could not be loaded, as `why` explains. */
+    enum shoal_err failed;  /* `why` explains a table or a unit that fails the query. */
     struct errbuf *why;
 };
 

@@ -3,17 +3,20 @@
 #include "base/hash_map.h"
 #include "base/mem.h"
 #include "base/scan.h"
+#include "rag/tables/column_dates.h"
+#include "rag/tables/column_numbers.h"
 #include "rag/tables/unit_column.h"
 #include "text/date.h"
+#include "text/date_cell.h"
 
 #include <ctype.h>
 #include <locale.h>
 #include <math.h>
 #include <stdlib.h>
+#include <time.h>
 
 #define DATED_BYTES_MAX 120 /* of a text in which a date is looked for */
 #define FIRST_NAMED (TABLE_LABEL + 1)
-#define NO_UNIT 2 /* of a bare number beside "5 kg"; the hashes of units are odd */
 
 struct growing_column {
     struct typed_column column;
@@ -70,7 +73,7 @@ static enum shoal_err add_cell(struct table_builder *b, struct growing_column *g
     }
     struct table_value v = { .text = { b->value.data, cell->text.len },
                              .size = (uint32_t)b->value.len,
-                             .unit = unit.len == 0 ? 0 : (uint32_t)hash64(unit.data, unit.len) | 1,
+                             .unit = table_unit_id(unit),
                              .type = (uint8_t)cell->type };
     uint32_t number = 0;
     if (b->value.failed != SHOAL_OK || number_value(g, v, b->arena, &number) != SHOAL_OK) {
@@ -82,6 +85,41 @@ static enum shoal_err add_cell(struct table_builder *b, struct growing_column *g
         (void)buf_append(&g->cells, &written, sizeof(written));
     }
     return g->cells.failed;
+}
+
+enum shoal_err table_value_set(struct table_value *v, struct slice exact, struct slice unit,
+                               struct arena *arena)
+{
+    const size_t size = v->text.len + exact.len + unit.len + 3;
+    char *all = arena_array(arena, size, 1);
+    TRY_ALLOC(all);
+    memcpy(all, v->text.data, v->text.len);
+    memcpy(all + v->text.len + 1, exact.data, exact.len);
+    memcpy(all + v->text.len + exact.len + 2, unit.data, unit.len);
+    v->text.data = all;
+    v->size = (uint32_t)size;
+    v->unit = table_unit_id(unit);
+    return SHOAL_OK;
+}
+
+static struct slice unit_of(const struct document_cell *cell, const struct document_column *column,
+                            const struct block *table)
+{
+    /* Releases before 0.7 have not marked short years. Only sheets, which have names, show such a
+     * year and know its century. */
+    if (cell->type == CELL_DATE && table->name.len == 0 &&
+        date_cell_has_short_year(cell->text, cell->value)) {
+        return SLICE_LIT(DATE_CELL_SHORT_YEAR);
+    }
+    if (cell->unit.len > 0 || cell->type != CELL_NUMBER) {
+        return cell->unit;
+    }
+    /* The scale of "$1.2M" may not be meant for a bare 500 below it. */
+    const size_t currency = number_find_currency(column->unit).len;
+    const bool has_scale = currency > 0 && currency < column->unit.len &&
+                           memchr(column->unit.data, ' ', column->unit.len) != NULL &&
+                           unit_read(column->unit).factor > 1;
+    return has_scale ? cell->unit : column->unit;
 }
 
 /* --- blocks ----------------------------------------------------------------------------------- */
@@ -181,10 +219,9 @@ static enum shoal_err add_row(struct table_builder *b, const struct document *d,
         spelled += (spelled > 0 ? strlen(" | ") : 0) + cell->text.len + g->column.name.len +
                    (g->column.name.len > 0 ? strlen(": ") : 0);
         b->text_len += cell->text.len;
-        const bool has_own_unit = cell->unit.len > 0 || cell->type != CELL_NUMBER;
         g->votes[from->type] += cell->type != CELL_NIL;
         g->column.role = from->role != COLUMN_AMOUNT ? from->role : g->column.role;
-        if (add_cell(b, g, cell, has_own_unit ? cell->unit : from->unit) != SHOAL_OK) {
+        if (add_cell(b, g, cell, unit_of(cell, from, table)) != SHOAL_OK) {
             return SHOAL_ENOMEM;
         }
     }
@@ -200,9 +237,14 @@ static enum shoal_err add_row(struct table_builder *b, const struct document *d,
                : SHOAL_OK;
 }
 
-void table_builder_init(struct table_builder *b, struct arena *arena)
+void table_builder_init(struct table_builder *b, const struct clock *clock, struct arena *arena)
 {
-    *b = (struct table_builder){ .arena = arena, .table.key = TABLE_NONE };
+    const time_t now = (time_t)(clock_wall_ns(clock) / NS_PER_S);
+    struct tm today = {};
+    (void)gmtime_r(&now, &today);
+    *b = (struct table_builder){ .arena = arena,
+                                 .table.key = TABLE_NONE,
+                                 .present_year = 1900 + (unsigned)today.tm_year };
     buf_init(&b->rows, SIZE_MAX / 2);
     buf_init(&b->value, INT32_MAX);
     buf_init(&b->columns, TABLE_COLUMNS_MAX * sizeof(struct growing_column));
@@ -346,15 +388,18 @@ static void weigh_units(struct typed_column *c)
         has_scale |= is_word && (currency > 0 || unit.len == 1);
     }
     for (struct table_value *v = c->values + 1; has_word && v < end; v++) {
-        v->unit = v->unit == 0 && v->type == CELL_NUMBER ? NO_UNIT : v->unit;
-        c->has_mixed_units |= v->unit == NO_UNIT;
+        const bool is_bare = v->unit == 0 && v->type == CELL_NUMBER &&
+                             !slice_is(table_exact(v), "0");
+        v->unit = is_bare ? TABLE_NO_UNIT : v->unit;
+        c->has_mixed_units |= is_bare;
     }
     c->unit.len = c->has_mixed_units ? 0 : c->unit.len;
     if (c->type == CELL_NUMBER && c->has_mixed_units && 2 * lettered > numbers) {
         c->type = CELL_TEXT; /* They are codes, as the flats 1A and 2B are. */
     }
     c->is_lossy = c->type == CELL_NUMBER &&
-                  (has_scale || (c->has_mixed_units && (has_word || priced == numbers)));
+                  (has_scale || c->is_converted ||
+                   (c->has_mixed_units && (has_word || priced == numbers)));
 }
 
 /* Gives the values their numbers and dates, and the column its kind. */
@@ -421,6 +466,10 @@ static bool finish_column(const struct table_builder *b, size_t index, struct ta
     for (enum cell_type type = CELL_TEXT; type < CELL_NIL; type++) {
         c->type = g->votes[type] > g->votes[c->type] ? type : c->type;
     }
+    if (column_numbers_convert(c, t->caption, b->arena) != SHOAL_OK ||
+        column_dates_set_centuries(c, b->present_year, b->arena) != SHOAL_OK) {
+        return false;
+    }
     locale_t plain = newlocale(LC_ALL_MASK, "C", NULL); /* A host program may have set another. */
     if (plain == NULL) {
         return false;
@@ -434,7 +483,7 @@ static bool finish_column(const struct table_builder *b, size_t index, struct ta
         c->unread += !t->is_total[row] && v->is_unread;
         c->guessed += !t->is_total[row] && v->is_guessed && !v->is_unread;
     }
-    return true;
+    return column_dates_apply_zones(c, b->arena) == SHOAL_OK;
 }
 
 enum shoal_err table_builder_finish(struct table_builder *b, struct table *out)
@@ -463,15 +512,15 @@ enum shoal_err table_builder_finish(struct table_builder *b, struct table *out)
             return SHOAL_ENOMEM;
         }
     }
-    unit_column_find(out);
+    TRY(unit_column_find(out, b->arena));
     return b->columns.failed != SHOAL_OK ? b->columns.failed : fill_down(out, b->arena);
 }
 
-enum shoal_err table_read(const struct document *d, uint32_t block, struct arena *arena,
-                          struct table *out)
+enum shoal_err table_read(const struct document *d, uint32_t block, const struct clock *clock,
+                          struct arena *arena, struct table *out)
 {
     struct table_builder b;
-    table_builder_init(&b, arena);
+    table_builder_init(&b, clock, arena);
     b.is_passage = true;
     enum shoal_err rc = table_builder_add(&b, d, block);
     if (rc == SHOAL_OK) {

@@ -9,12 +9,15 @@
 #ifndef SHOAL_RAG_TABLES_TABLE_H
 #define SHOAL_RAG_TABLES_TABLE_H
 
+#include "base/clock.h"
+#include "base/hash.h"
 #include "text/document.h"
 #include "text/number.h"
 #include "text/table_block.h"
 
 #define TABLE_COLUMNS_MAX (TABLE_OWN_COLUMNS_MAX + 2)
 #define TABLE_NONE SIZE_MAX
+#define TABLE_NO_UNIT 2  /* of a bare number beside "5 kg"; table_unit_id() is odd */
 #define TABLE_ANY_YEAR 1 /* in the date of a column that is named by a month alone */
 /* Every table has these two columns without a name. They may be empty. The label is the block's
  * first column, if that has no name. */
@@ -49,8 +52,13 @@ struct typed_column {
     size_t unread, guessed; /* cells outside totals */
     enum column_kind kind;
     bool has_dates;
-    bool has_mixed_units;
+    bool has_mixed_units;   /* that do not convert */
+    bool is_converted;      /* A scale, a unit or a time zone has changed a value. */
+    double shared_scale;    /* that all its cells show, and in which results are written; else 0 */
+    bool has_scales;        /* A cell has one without a currency, as in 1.2M. */
     size_t unit_column;     /* names the unit of each row (unit_column.h); 0: none does */
+    bool has_sure_units;    /* That column has known units, and so cannot be one of departments. */
+    double *unit_ratios; /* from each value of that column to `unit`; NULL: they do not convert */
     bool is_lossy;          /* Its values do not say what its cells do: 09:30, $1.2M, 03/04/2025. */
     bool has_only_integers; /* of up to 18 digits, beside unread cells and dashes */
     /* compute/table_types.h sets these. */
@@ -96,6 +104,7 @@ struct table_builder {
     struct buf columns; /* private */
     struct buf value;   /* that is being looked up */
     size_t text_len;
+    unsigned present_year;
     bool is_passage; /* No further block will come. */
 };
 
@@ -106,14 +115,16 @@ struct table_row {
 };
 
 /* The errors of all below are SHOAL_ETOOBIG, over a limit above, and SHOAL_ENOMEM. */
-void table_builder_init(struct table_builder *b, struct arena *arena);
+/* The clock tells the century of a year with two digits. */
+void table_builder_init(struct table_builder *b, const struct clock *clock, struct arena *arena);
 void table_builder_release(struct table_builder *b);
 SHOAL_MUST_CHECK enum shoal_err table_builder_add(struct table_builder *b, const struct document *d,
                                                   uint32_t block);
 SHOAL_MUST_CHECK enum shoal_err table_builder_finish(struct table_builder *b, struct table *out);
 /* Makes a table of one block. It may have no rows. */
 SHOAL_MUST_CHECK enum shoal_err table_read(const struct document *d, uint32_t block,
-                                           struct arena *arena, struct table *out);
+                                           const struct clock *clock, struct arena *arena,
+                                           struct table *out);
 
 static inline const struct table_value *table_cell(const struct table *t, size_t row, size_t column)
 {
@@ -140,6 +151,15 @@ static inline struct slice table_unit(const struct table_value *v)
     const struct slice exact = table_exact(v);
     return slice_from_str(v->text.len == 0 ? "" : exact.data + exact.len + 1);
 }
+
+static inline uint32_t table_unit_id(struct slice unit)
+{
+    return unit.len == 0 ? 0 : (uint32_t)hash64(unit.data, unit.len) | 1;
+}
+
+/* Replaces what table_exact() and table_unit() return, while the table is built. SHOAL_ENOMEM. */
+SHOAL_MUST_CHECK enum shoal_err table_value_set(struct table_value *v, struct slice exact,
+                                                struct slice unit, struct arena *arena);
 
 /* What to say of a cell on which a result cannot rely. */
 static inline const char *table_doubt(const struct table_value *v)

@@ -217,7 +217,7 @@ static enum shoal_err build(struct table_loader *l)
     TRY_ALLOC(t);
     atomic_init(&t->refs, 1);
     arena_init(&t->arena, SIZE_MAX / 2);
-    table_builder_init(&l->builder, &t->arena);
+    table_builder_init(&l->builder, l->scope->ctx->clock, &t->arena);
     TRY(read_pieces(l));
     if (buf_keep(&l->key, &t->arena, &t->key) != SHOAL_OK ||
         buf_keep(&l->prose, &t->arena, &t->prose) != SHOAL_OK ||

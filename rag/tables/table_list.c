@@ -120,6 +120,13 @@ static struct slice keep(const struct table_lister *r, struct slice text)
     return slice_make(arena_strndup(r->scope->ctx->arena, text.data, text.len), text.len);
 }
 
+/* Releases before 0.7 have stored whole seconds. Their documents count as one arrival, and so keep
+ * the names that they had. */
+static int64_t arrival_of(const struct documents_head *head)
+{
+    return head->created_us % 1000000 == 0 ? 0 : head->created_us;
+}
+
 static enum shoal_err read_document(struct table_lister *r, const struct documents_head *first)
 {
     const size_t before = r->tables.len;
@@ -129,6 +136,7 @@ static enum shoal_err read_document(struct table_lister *r, const struct documen
                                 .document = keep(r, first->document),
                                 .tenant = keep(r, first->tenant),
                                 .stamp = documents_stamp(first),
+                                .arrival = arrival_of(first),
                                 .shard_key = slice_from_str(r->group->shards[0].key),
                                 .is_partial = first->hash.len == 0 };
     r->open = NULL;

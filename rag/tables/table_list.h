@@ -31,9 +31,13 @@ struct stored_piece {
 
 struct stored_table {
     const char *name;
+    const char *path_name; /* a second one, after its whole path; may be NULL */
+    const char *lost_name; /* that it would have without an earlier table; may be NULL */
     const struct collection *collection; /* the part that has its shard key */
     struct slice document, tenant, shard_key;
     struct document_stamp stamp;
+    int64_t
+        arrival; /* Its document was first stored then. Earlier ones choose their names first. */
     struct stored_piece *pieces, *last;
     struct table_piece whole; /* their sum */
     struct date period;       /* in its path or title; the year or the month may be 0 */
@@ -43,6 +47,7 @@ struct stored_table {
     const char *stem;         /* what the names in its series share; NULL: it stands alone */
     const char *path_stem;    /* the same of its path alone; never NULL */
     const char *copy_of;      /* the name of a table with the same rows; may be NULL */
+    size_t place, original;   /* its own and that table's, while the list is made */
 };
 
 enum succession {
@@ -82,6 +87,10 @@ SHOAL_MUST_CHECK enum shoal_err table_list_count_earlier(const struct table_scop
 /* Returns a table that is named as if it were of a united series, but has other columns or a longer
  * name, as "export-3 final". NULL: there is none. */
 const struct stored_table *table_list_left_out(const struct table_list *list,
+                                               const struct table_series *series);
+
+/* Returns a table of another document whose file would give it the series' name, or NULL. */
+const struct stored_table *table_list_namesake(const struct table_list *list,
                                                const struct table_series *series);
 
 /* Adds the documents of the tables. */

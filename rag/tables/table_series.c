@@ -1,5 +1,6 @@
 /* Sorts stored tables into series, and names them (table_list.h). */
 #include "base/scan.h"
+#include "base/scope.h"
 #include "rag/ingest/documents_named.h"
 #include "rag/tables/sql_name.h"
 #include "rag/tables/table_list.h"
@@ -66,13 +67,6 @@ static int compare_places(const void *x, const void *y)
     return first_order(orders, sizeof(orders) / sizeof(*orders));
 }
 
-static int compare_names(const void *a, const void *b)
-{
-    const int order = strcmp(((const struct stored_table *)a)->name,
-                             ((const struct stored_table *)b)->name);
-    return order != 0 ? order : compare_places(a, b);
-}
-
 static uint64_t time_of(const struct stored_table *t)
 {
     return t->whole.first_date != 0 ? t->whole.first_date : date_key(&t->period);
@@ -97,17 +91,16 @@ static const char *name_of(const struct stored_table *t, struct slice path, enum
     return name != NULL && *name == '\0' ? "data" : name;
 }
 
-/* A table is named after its file, and after its whole path if another file would give that name.
- */
-static enum shoal_err name_tables(struct stored_table *tables, size_t len, struct sql_names *names)
+/* Gives each table the name that it would like, and what it shares with its series. */
+static enum shoal_err describe_tables(struct stored_table *tables, size_t len, struct arena *arena)
 {
     for (struct stored_table *t = tables; t < tables + len; t++) {
         struct version_number version;
-        t->name = name_of(t, document_file(t->document), NAME_WHOLE, names->arena);
+        t->name = name_of(t, document_file(t->document), NAME_WHOLE, arena);
         t->stem = sql_name(without_ending(t->document), t->whole.title, NAME_WITHOUT_PERIODS,
-                           names->arena);
+                           arena);
         t->path_stem = sql_name(without_ending(t->document), SLICE_LIT(""), NAME_WITHOUT_PERIODS,
-                                names->arena);
+                                arena);
         if (t->name == NULL || t->stem == NULL || t->path_stem == NULL) {
             return SHOAL_ENOMEM;
         }
@@ -115,23 +108,9 @@ static enum shoal_err name_tables(struct stored_table *tables, size_t len, struc
             version_find(t->whole.title, &version)) {
             t->stem = NULL;
         }
+        t->place = t->original = (size_t)(t - tables);
         find_period(t->document, &t->period);
         find_period(t->whole.title, &t->period);
-    }
-    qsort(tables, len, sizeof(*tables), compare_names);
-    for (size_t i = 0, end = 0; i < len;) {
-        while (end < len && strcmp(tables[end].name, tables[i].name) == 0) {
-            end++;
-        }
-        const bool is_shared = !slice_equal(tables[i].document, tables[end - 1].document);
-        for (; i < end; i++) {
-            struct stored_table *t = &tables[i];
-            t->name = sql_names_take(
-                names, is_shared ? name_of(t, t->document, NAME_WHOLE, names->arena) : t->name);
-            if (t->name == NULL) {
-                return SHOAL_ENOMEM;
-            }
-        }
     }
     return SHOAL_OK;
 }
@@ -145,7 +124,7 @@ static void set_copies_apart(struct stored_table *tables, size_t len)
         struct stored_table *b = &tables[i];
         if (b->stem != NULL && compare_series(a, b) == 0 && a->whole.digest == b->whole.digest &&
             time_of(a) == time_of(b) && time_of(a) % 10000 != 0) {
-            b->copy_of = a->name;
+            b->original = a->place;
             b->stem = NULL;
         } else {
             last = i;
@@ -188,15 +167,134 @@ static bool extend(struct table_series *s)
     return true;
 }
 
+/* --- names ------------------------------------------------------------------------------------ */
+
+/* Names are given out as the documents have arrived, so a later one changes none. Those of one
+ * arrival choose in this order. A series of one table has a name too, so that a query outlasts the
+ * next month's file. */
+enum claim_kind { CLAIM_TABLE, CLAIM_SERIES, CLAIM_LONE_SERIES, CLAIM_PATH };
+
+struct name_claim {
+    int64_t arrival;
+    enum claim_kind kind;
+    struct stored_table *table;
+    struct table_series *series;
+};
+
+static int compare_claims(const void *x, const void *y)
+{
+    const struct name_claim *a = x;
+    const struct name_claim *b = y;
+    const int orders[] = { ORDER(a->arrival, b->arrival), ORDER(a->kind, b->kind),
+                           a->kind == CLAIM_TABLE ? strcmp(a->table->name, b->table->name)
+                                                  : ORDER(a->series, b->series),
+                           compare_places(a->table, b->table) };
+    return first_order(orders, sizeof(orders) / sizeof(*orders));
+}
+
+/* Writes at most three claims for each table of the series, and returns their end. */
+static struct name_claim *put_claims(struct table_series *s, struct name_claim *out)
+{
+    struct stored_table *first = s->tables;
+    int64_t second = INT64_MAX;
+    for (struct stored_table *t = s->tables; t < s->tables + s->len; t++) {
+        *out++ = (struct name_claim){ t->arrival, CLAIM_TABLE, t, s };
+        *out++ = (struct name_claim){ t->arrival, CLAIM_PATH, t, s };
+        first = t->arrival < first->arrival ? t : first;
+    }
+    for (const struct stored_table *t = s->tables; t < s->tables + s->len; t++) {
+        second = t != first && t->arrival < second ? t->arrival : second;
+    }
+    *out++ = (struct name_claim){ first->arrival, CLAIM_LONE_SERIES, first, s };
+    if (s->len > 1) {
+        *out++ = (struct name_claim){ second, CLAIM_SERIES, first, s };
+    }
+    return out;
+}
+
+/* A table is named after its file, and after its whole path if another has or wants that name.
+ * Returns the end of the claims that want the same name as the first, or NULL without memory. */
+static struct name_claim *name_tables(struct name_claim *first, const struct name_claim *all_end,
+                                      struct sql_names *names)
+{
+    struct name_claim *end = first;
+    while (end < all_end && end->arrival == first->arrival && end->kind == CLAIM_TABLE &&
+           strcmp(end->table->name, first->table->name) == 0) {
+        end++;
+    }
+    const bool is_shared = sql_names_has(names, first->table->name) ||
+                           !slice_equal(first->table->document, end[-1].table->document);
+    for (struct name_claim *c = first; c < end; c++) {
+        struct stored_table *t = c->table;
+        t->lost_name = is_shared ? t->name : NULL;
+        t->name = sql_names_take(
+            names, is_shared ? name_of(t, t->document, NAME_WHOLE, names->arena) : t->name);
+        if (t->name == NULL) {
+            return NULL;
+        }
+    }
+    return end;
+}
+
+/* Handles any claim but CLAIM_TABLE. Returns false without memory. */
+static bool name_further(const struct name_claim *c, struct sql_names *names)
+{
+    struct stored_table *t = c->table;
+    const char **out = c->kind == CLAIM_PATH ? &t->path_name : &c->series->name;
+    const char *name = c->kind == CLAIM_PATH ? name_of(t, t->document, NAME_WHOLE, names->arena)
+                                             : name_of(t, document_file(t->document),
+                                                       NAME_WITHOUT_PERIODS, names->arena);
+    if (name == NULL) {
+        return false;
+    }
+    const bool is_taken = sql_names_has(names, name);
+    if (*out != NULL || (is_taken && c->kind != CLAIM_SERIES) ||
+        (c->kind == CLAIM_LONE_SERIES && t->stem == NULL)) {
+        return true;
+    }
+    *out = sql_names_take(
+        names, is_taken ? name_of(t, t->document, NAME_WITHOUT_PERIODS, names->arena) : name);
+    return *out != NULL;
+}
+
+static enum shoal_err name_all(struct table_list *list, struct arena *arena)
+{
+    struct sql_names names;
+    struct name_claim *claims = arena_array(arena, 3 * list->tables_len, sizeof(*claims));
+    const char **by_place = arena_array(arena, list->tables_len, sizeof(*by_place));
+    if (claims == NULL || by_place == NULL ||
+        !sql_names_init(&names, 3 * list->tables_len, arena)) {
+        return SHOAL_ENOMEM;
+    }
+    struct name_claim *end = claims;
+    for (size_t i = 0; i < list->len; i++) {
+        end = put_claims(&list->series[i], end);
+    }
+    qsort(claims, (size_t)(end - claims), sizeof(*claims), compare_claims);
+    for (struct name_claim *c = claims; c < end;) {
+        c = c->kind == CLAIM_TABLE    ? name_tables(c, end, &names)
+            : name_further(c, &names) ? c + 1
+                                      : NULL;
+        TRY_ALLOC(c);
+    }
+    for (struct table_series *s = list->series; s < list->series + list->len; s++) {
+        s->name = s->name != NULL ? s->name : s->tables->name;
+    }
+    for (size_t i = 0; i < list->tables_len; i++) {
+        by_place[list->tables[i].place] = list->tables[i].name;
+    }
+    for (struct stored_table *t = list->tables; t < list->tables + list->tables_len; t++) {
+        t->copy_of = t->original != t->place ? by_place[t->original] : NULL;
+    }
+    return SHOAL_OK;
+}
+
 enum shoal_err table_list__unite(struct stored_table *tables, size_t len, struct arena *arena,
                                  struct table_list *out)
 {
-    struct sql_names names;
     out->series = arena_array(arena, len, sizeof(*out->series));
-    if (out->series == NULL || !sql_names_init(&names, 2 * len, arena) ||
-        name_tables(tables, len, &names) != SHOAL_OK) {
-        return SHOAL_ENOMEM;
-    }
+    TRY_ALLOC(out->series);
+    TRY(describe_tables(tables, len, arena));
     out->tables = tables;
     out->tables_len = len;
     set_copies_apart(tables, len);
@@ -205,25 +303,22 @@ enum shoal_err table_list__unite(struct stored_table *tables, size_t len, struct
             out->series[out->len++] = (struct table_series){ .tables = &tables[i], .len = 1 };
         }
     }
-    /* A series of one table has a name too, so that a query outlasts the next month's file. */
-    for (size_t i = 0; i < 2 * out->len; i++) {
-        struct table_series *s = &out->series[i < out->len ? i : i - out->len];
-        const struct stored_table *t = s->tables;
-        if ((s->len > 1) != (i < out->len)) { /* Longer ones choose first. */
-            continue;
+    return name_all(out, arena);
+}
+
+const struct stored_table *table_list_namesake(const struct table_list *list,
+                                               const struct table_series *series)
+{
+    for (const struct stored_table *t = list->tables; t < list->tables + list->tables_len; t++) {
+        bool is_namesake = t->lost_name != NULL && strcmp(t->lost_name, series->name) == 0;
+        for (size_t i = 0; i < series->len && is_namesake; i++) {
+            is_namesake = !slice_equal(series->tables[i].document, t->document);
         }
-        const char *name = name_of(t, document_file(t->document), NAME_WITHOUT_PERIODS, arena);
-        const bool is_own = name != NULL && s->len == 1 &&
-                            (t->stem == NULL || sql_names_has(&names, name));
-        if (name != NULL && s->len > 1 && sql_names_has(&names, name)) {
-            name = name_of(t, t->document, NAME_WITHOUT_PERIODS, arena);
-        }
-        s->name = is_own ? t->name : sql_names_take(&names, name);
-        if (s->name == NULL) {
-            return SHOAL_ENOMEM;
+        if (is_namesake) {
+            return t;
         }
     }
-    return SHOAL_OK;
+    return NULL;
 }
 
 const struct stored_table *table_list_left_out(const struct table_list *list,

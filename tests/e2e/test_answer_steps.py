@@ -489,6 +489,14 @@ def test_a_written_sum_over_a_column_of_units_is_not_verified(ask_of, model_says
     assert unit == "m" or answer["verdict"] != "verified"
 
 
+def test_a_written_sum_over_cells_with_scales_is_not_verified(ask_of, model_says):
+    files = {"cables.md": "| Cable | Price |\n|---|---|\n| Red | $900K |\n| Blue | $2M |\n"}
+    model_says("The cables cost 900 + 2 = 902 [1].")
+    answer = ask_of(files, "Why do the red and blue cables cost so much?", effort="thorough")
+    assert any("different units" in note for note in answer["notes"])
+    assert answer["verdict"] != "verified"
+
+
 @pytest.mark.parametrize("is_trusted", [False, True])
 def test_a_number_may_be_calculated_in_a_later_sentence(request, ask_of, model_says, is_trusted):
     if is_trusted:

@@ -114,7 +114,8 @@ def test_the_list_has_names_types_and_sources(c):
         "Order,Due date,Net amount,Net amount\nA1,4 March 2025,$5.50,1\nA2,5 March 2025,$7,2"),
         "prose.md": "# Notes\n\nNo table.", "a/fees.md": FEES, "b/fees.md": FEES})
     listed = c.listed()
-    assert list(listed) == ["_2025_auftrage", "a_fees", "b_fees"]
+    assert list(listed) == ["_2025_auftrage", "b_fees", "fees"]
+    assert c.one("SELECT DISTINCT _document FROM a_fees") == "a/fees.md"
     table = listed["_2025_auftrage"]
     assert [(x["name"], x["type"], x.get("unit"), x["examples"][0]) for x in table["columns"]] == [
         ("order_", "text", None, "A1"), ("due_date", "date", None, "2025-03-04"),
@@ -123,8 +124,8 @@ def test_the_list_has_names_types_and_sources(c):
                                  "sheet": "Open", "line": 5, "rows": 2}]
     assert c.sql("SELECT *, _sheet, _line FROM _2025_auftrage WHERE due_date > '2025-03-04'")[
         "rows"] == [["A2", "2025-03-05", 7, 2, "Open", 6]]
-    assert c.ok("POST", "/tables", {"limit": 2})["next_offset"] == "b_fees"
-    assert list(c.listed(offset="b_fees")) == ["b_fees"]
+    assert c.ok("POST", "/tables", {"limit": 2})["next_offset"] == "fees"
+    assert list(c.listed(offset="fees")) == ["fees"]
 
 
 def test_money_adds_exactly_and_without_totals(c):
@@ -137,69 +138,82 @@ def test_money_adds_exactly_and_without_totals(c):
 def test_unread_cells_and_unlike_units_are_told(c):
     c.put({"fees": "Boat,Fee\nTern,$1\nPike,€2\nSwan,$4\nOtter,ask Ada\nGull,$8\n"})
     assert "different units" in c.refusal("SELECT sum(fee) FROM fees")
-    unread, units = c.sql("SELECT sum(fee) FROM fees GROUP BY fee__unit")["warnings"]
-    assert '(1), such as "ask Ada"' in unread and "different units" in units
+    [unread] = c.sql("SELECT sum(fee) FROM fees GROUP BY fee__unit")["warnings"]
+    assert '(1), such as "ask Ada"' in unread
     assert c.one("SELECT fee__text FROM fees WHERE fee IS NULL") == "ask Ada"
     assert c.one("SELECT sum(fee) FROM fees WHERE fee__unit = '$'") == 13
     assert c.sql("SELECT boat FROM fees")["warnings"] == []
 
 
-@pytest.mark.parametrize("head, units, is_mixed", [
-    ("Cable,Length,Unit", "m mm m cm", True), ("Cable,Length,Kind", "kg g kg lb", True),
-    ("Cable,Length,UoM", "roll box roll box", True), ("Cable,Length,Einheit", "KG T KG G", True),
-    ("Cable,Length,Unit", "m m m m", False), ("Cable,Length,Size", "S M L M", False),
-    ("Cable,Length,Unit", "1A 2B 3A 4C", False), ("Cable,Length,Land", "CA MA GA CA", False)])
-def test_a_column_of_units(c, head, units, is_mixed):
+def check_sum(c, table, column, total):
+    """The total is a number, or "refused", or "doubted" where the units may be departments."""
+    query = f"SELECT sum({column}) FROM {table}"
+    verdict, answer = c.ask(f"What is the total {column}?")
+    if total == "refused":
+        assert "different units" in c.refusal(query)
+        assert verdict != "verified" and "Sum of" not in answer, answer
+    elif total == "doubted":
+        assert "different units" in c.sql(query)["warnings"][0]
+        assert verdict != "verified" and "different units" in answer, answer
+    else:
+        assert c.one(query) == total and "different units" not in str(c.sql(query)["warnings"])
+        assert verdict == "verified" and f"= {total}" in answer, answer
+
+
+@pytest.mark.parametrize("head, units, total", [
+    ("Cable,Length,Unit", "m mm m cm", 174.6), ("Cable,Length,Kind", "kg g kg lb", "refused"),
+    ("Cable,Length,UoM", "roll box roll box", "doubted"),
+    ("Cable,Length,Einheit", "KG T KG G", "refused"),
+    ("Cable,Length,Unit", "m m m m", 9225), ("Cable,Length,Size", "S M L M", 9225),
+    ("Cable,Length,Unit", "1A 2B 3A 4C", 9225), ("Cable,Length,Land", "CA MA GA CA", 9225)])
+def test_a_column_of_units(c, head, units, total):
     rows = zip(("Red,120", "Blue,9000", "Green,45", "Black,60"), units.split())
     c.put({"cables": head + "\n" + "".join(f"{row},{unit}\n" for row, unit in rows)})
-    result = c.sql("SELECT sum(length) FROM cables")
-    assert result["rows"] == [[9225]]
-    assert any("different units" in text for text in result["warnings"]) == is_mixed
+    check_sum(c, "cables", "length", total)
     last = head.split(",")[-1]
-    assert not any("units" in text for text in
-                   c.sql(f'SELECT sum(length) FROM cables GROUP BY "{last}"')["warnings"])
-    verdict, answer = c.ask("What is the total length?")
-    assert (verdict != "verified") == ("different units" in answer) == is_mixed, answer
+    assert not c.sql(f'SELECT sum(length) FROM cables GROUP BY "{last}"')["warnings"]
 
 
-@pytest.mark.parametrize("head, row, units, column, is_mixed", [
-    ("Employee,Salary,Team", "{0},{1},{2}", "Sales Finance Sales", "salary", False),
-    ("Worker,Salary,Unit", "{0},{1},{2}", "Month Year Year", "salary", True),
-    ("Worker,Salary,Unit", "{0},{1},{2}", "month year year", "salary", True),
-    ("Item,Quantity,Unit", "{0},{1},{2}", "Bags Pallets Boxes", "quantity", True),
-    ("Item,Weight,Note,Unit", "{0},{1},dry,{2}", "kilograms grams grams", "weight", True),
-    ("Item,UoM,Quantity", "{0},{2},{1}", "bags pallets boxes", "quantity", True)])
-def test_units_in_words(c, head, row, units, column, is_mixed):
+@pytest.mark.parametrize("head, row, units, column, total", [
+    ("Employee,Salary,Team", "{0},{1},{2}", "Sales Finance Sales", "salary", 2700),
+    ("Worker,Salary,Unit", "{0},{1},{2}", "Month Year Year", "salary", "refused"),
+    ("Worker,Salary,Unit", "{0},{1},{2}", "month year year", "salary", "refused"),
+    ("Item,Quantity,Unit", "{0},{1},{2}", "Bags Pallets Boxes", "quantity", "doubted"),
+    ("Item,Weight,Note,Unit", "{0},{1},dry,{2}", "kilograms grams grams", "weight", 901.8),
+    ("Item,UoM,Quantity", "{0},{2},{1}", "bags pallets boxes", "quantity", "doubted")])
+def test_units_in_words(c, head, row, units, column, total):
     rows = map(row.format, ("Ann", "Bob", "Cy"), (900, 1100, 700), units.split())
     c.put({"list": "\n".join([head, *rows]) + "\n"})
-    assert bool(c.sql(f"SELECT sum({column}) FROM list")["warnings"]) == is_mixed
-    verdict, answer = c.ask(f"What is the total {column}?")
-    assert (verdict != "verified") == ("different units" in answer) == is_mixed, answer
+    check_sum(c, "list", column, total)
 
 
 CABLES = "Cable,Length,Unit,Cores\nAlpha,2,km,3\nBeta,500,m,5\nGamma,30,m,2\n"
+PACKED = CABLES.replace(",km", ",drum").replace(",m", ",roll")
 
 
-def test_a_comparison_across_units_is_not_verified(c):
+def test_a_comparison_across_units_converts_or_is_not_verified(c):
     c.put({"a": CABLES})
-    for question in "Which cables have a length over 100 m?", "How many have a length over 100?":
-        verdict, answer = c.ask(question)
-        assert verdict != "verified" and "different units" in answer, answer
+    verdict, answer = c.ask("Which cables have a length over 100 m?")
+    assert verdict == "verified" and "Alpha" in answer and "Beta" in answer, answer
+    assert "Gamma" not in answer and c.ask("How many have a length over 100?")[0] != "verified"
     assert c.ask("Which cables have more than 2 cores?")[0] == "verified"
+    c.put({"a": PACKED})
+    verdict, answer = c.ask("How many have a length over 100?")
+    assert verdict != "verified" and "different units" in answer, answer
 
 
-def test_sql_warns_unless_the_units_are_kept_apart(c):
-    c.put({"a": CABLES})
+def test_sql_warns_unless_unknown_units_are_kept_apart(c):
+    c.put({"a": PACKED})
     for query, warns in {
         "unit, sum(length) from a group by 1": False,
         "round(sum(length), 1), a.unit from a group by 2": False,
         "unit as u, sum(length) from a group by u": False,
         "cores, unit, sum(length) from a group by 1": True,
-        "sum(length) from a where unit = 'm' and (cores = 2 or cores = 5)": False,
-        "sum(length) from a where unit='m' or unit='km'": True,
-        "sum(length) from a where (unit = 'm') or cores = 3": True,
-        "sum(length) from a where not unit = 'cm'": True,
-        "sum(length * case when unit = 'km' then 1000 else 1 end) from a": False,
+        "sum(length) from a where unit = 'roll' and (cores = 2 or cores = 5)": False,
+        "sum(length) from a where unit='roll' or unit='drum'": True,
+        "sum(length) from a where (unit = 'roll') or cores = 3": True,
+        "sum(length) from a where not unit = 'box'": True,
+        "sum(length * case when unit = 'drum' then 1000 else 1 end) from a": False,
     }.items():
         assert ("different units" in str(c.sql("select " + query)["warnings"])) == warns, query
 

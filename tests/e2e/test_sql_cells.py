@@ -83,11 +83,12 @@ def test_unlike_units_are_not_added(tables):
                   "Salt,spice,2 g,2500,JPY", {
         "SELECT item, mass FROM t WHERE mass = '2 g'": ["Salt", "2 g"],
         "SELECT kind, sum(mass), sum(t.fee) FROM t GROUP BY 1": [
-            ["bulk", 5, 130], ["spice", 2, 2500]],
+            ["bulk", 5, 130], ["spice", 0.002, 2500]],
         "SELECT sum(CASE mass__unit WHEN 'g' THEN mass / 1000.0 ELSE mass END) FROM t": [5.002],
         "SELECT sum(fee * iif(currency = 'JPY', 0.01, 1)) FROM t": [155]})
     assert tables.sql("SELECT sum(mass) FROM t WHERE kind = 'bulk'")["columns"] == ["sum(mass)"]
-    for what in "sum(mass)", 'round(avg(t."mass"))', "median(fee)", "sum(2 * mass) OVER ()":
+    assert tables.one("SELECT sum(mass) FROM t") == 5.002
+    for what in "sum(fee)", 'round(avg(t."fee"))', "median(fee)", "sum(2 * fee) OVER ()":
         assert "different units" in tables.refusal(f"SELECT {what} FROM t"), what
 
 

@@ -39,7 +39,7 @@ static inline void read_table(struct slice text, struct arena *arena, struct tab
     struct table_builder b;
     arena_init(arena, ARENA_MAX);
     assert_int_equal(legacy_blocks(text, arena, &d), SHOAL_OK);
-    table_builder_init(&b, arena);
+    table_builder_init(&b, clock_real(), arena);
     for (uint32_t i = 0; i < d.blocks_len; i++) {
         if (d.blocks[i].kind == BLOCK_TABLE) {
             assert_int_equal(table_builder_add(&b, &d, i), SHOAL_OK);

@@ -176,7 +176,7 @@ static void test_what_a_table_does_not_say_is_not_answered(void **state)
         { "What is insurance?", NULL },
     };
     static const struct table_case of_mixed_units[] = {
-        { "What is the total size?", NULL },
+        { "What is the total size?", "Sum of Size: 17.8 + 1200.0 = 1217.8 MB" },
         { "Which app has a size over 10?", NULL },
         { "What is the size of Maps?", "Maps, Size: 1.2 GB" },
     };
@@ -251,7 +251,7 @@ static void test_a_table_with_too_many_columns_is_refused(void **state)
         (void)buf_printf(&text, "%sC%d: 1", i == 0 ? "" : " | ", i);
     }
     assert_int_equal(legacy_blocks(buf_slice(&text), &arena, &d), SHOAL_OK);
-    assert_int_equal(table_read(&d, 0, &arena, &table), SHOAL_ETOOBIG);
+    assert_int_equal(table_read(&d, 0, clock_real(), &arena, &table), SHOAL_ETOOBIG);
     arena_release(&arena);
     buf_release(&text);
 }

@@ -15,7 +15,7 @@ static bool is_kept(size_t bytes_max)
 {
     const size_t live = mem_live();
     struct table_cache cache;
-    const struct query_context ctx = { .arena = NULL };
+    const struct query_context ctx = { .clock = clock_real() };
     const struct table_scope scope = { .ctx = &ctx, .cache = &cache };
     const struct table_series empty = { .name = "empty" };
     struct loaded_table *first = NULL;

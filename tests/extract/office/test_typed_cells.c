@@ -118,7 +118,7 @@ static void test_what_stands_around_a_table_is_no_row(void **state)
           "34\nFrom:;01.02.25\nBalance:;9,50\n\nDay;Payee;Text;Kind;Amount\n22.02.25;Mill;Flour;"
           "Card;75,00-\n23.02.25;Quay;Fee;Card;1.200,00\n",
           "Balance: 9,50\n{dp t t t "
-          "n}\n#Day|Payee|Text|Kind|Amount\n<2025-02-22>|Mill|Flour|Card|<-75>" },
+          "n}\n#Day|Payee|Text|Kind|Amount\n<2025-02-22 yy>|Mill|Flour|Card|<-75>" },
         /* The filters of a pivot table. */
         { "Kind,Laptop\nSite,(All)\n,\nTeam,Count\nSales,40\nLegal,4\n",
           "Kind | Laptop\nSite | (All)\n{t n}\n#Team|Count" },
