@@ -87,6 +87,15 @@ void block_parts__set_heading(struct parted_blocks *p, unsigned level, struct sl
 
 /* --- the blocks of another document ----------------------------------------------------------- */
 
+static struct place place_of_copy(struct parted_blocks *p)
+{
+    struct place place = p->place;
+    if (p->box.page > 0) {
+        block_writer_box(&p->writer, p->box, &place);
+    }
+    return place;
+}
+
 static void copy_paragraph(struct parted_blocks *p, const struct document *d, const struct block *b)
 {
     const struct slice words = slice_make(d->text.data + b->body, b->end - b->body);
@@ -98,7 +107,7 @@ static void copy_paragraph(struct parted_blocks *p, const struct document *d, co
     const struct written_paragraph made = { .text = line_from(words,
                                                               has_name ? b->name.len + 2 : 0),
                                             .name = has_name ? b->name : SLICE_LIT(""),
-                                            .place = p->place };
+                                            .place = place_of_copy(p) };
     block_writer_paragraph(&p->writer, &made);
 }
 
@@ -124,7 +133,7 @@ static void copy_block(struct parted_blocks *p, const struct document *d, const 
         block_writer_table(w, b->name);
         block_writer_columns(w, d->columns + b->first, b->len, b->is_guessed);
         return;
-    default: block_writer_place(w, 0, p->place);
+    default: block_writer_place(w, 0, place_of_copy(p));
     }
     if (b->kind == BLOCK_ROW) {
         const struct written_row row = { .kind = (enum table_row_kind)b->number,

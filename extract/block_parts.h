@@ -14,8 +14,10 @@ struct parted_blocks {
     struct block_writer writer;           /* of the part under way */
     struct place place;                   /* of the next block, without boxes */
     struct buf headings[DOCUMENT_LEVELS]; /* that it stands under; empty: none of this level */
+    struct page_box box;                  /* of all blocks that are copied; page 0: none */
     /* Is called when the copy of a table has been opened. It may be NULL. */
     void (*on_table)(struct parted_blocks *p, const struct document *d, const struct block *table);
+    void *on_table_arg;
 };
 
 void block_parts__init(struct parted_blocks *p, struct part_writer *out);

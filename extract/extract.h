@@ -35,12 +35,6 @@
 #define EXTRACT_OCR_OFF "off"
 #define EXTRACT_OCR_BYTES_MAX 63
 
-/* The types of a converter's output (converted.h). A form feed or this comment ends a page of
- * Markdown. */
-#define EXTRACT_CONVERTED "text/vnd.shoal.converted"
-#define EXTRACT_CONVERTED_HTML EXTRACT_CONVERTED "+html"
-#define EXTRACT_PAGE_BREAK "<!-- page break -->"
-
 /* A part ends at the first place between two blocks behind so many bytes. */
 #define EXTRACT_PART_BYTES (1u << 20)
 /* No part is longer, whatever one block holds. */

@@ -16,7 +16,8 @@
 #include "base/scan.h"
 #include "base/slice.h"
 #include "extract/child.h"
-#include "extract/converted.h"
+#include "extract/conversion.h"
+#include "extract/converted/converted.h"
 #include "extract/extract.h"
 #include "extract/kind.h"
 #include "extract/markup.h"
@@ -165,14 +166,13 @@ static enum shoal_err map_file(struct extract_job *job, struct slice *out)
 
 static enum shoal_err convert(struct extract_job *job, struct slice bytes)
 {
-    if (line_begins(slice_from_str(job->type), EXTRACT_CONVERTED)) {
-        return converted__read(bytes, job->type, take, job, &job->why);
-    }
     struct markup *markup = markup_new(job->name, take, job);
     if (markup == NULL) {
         return SHOAL_ENOMEM;
     }
-    enum shoal_err rc = kind_convert(bytes, job->type, markup, &job->why);
+    enum shoal_err rc = line_begins(slice_from_str(job->type), CONVERSION_TYPE)
+                            ? converted__read(bytes, job->type, markup, &job->why)
+                            : kind_convert(bytes, job->type, markup, &job->why);
     if (rc != SHOAL_OK) {
         goto done;
     }

@@ -615,6 +615,8 @@ static void put_inner_text(struct markup *m, enum document_format format, struct
         return;
     }
     begin_block(m, 0);
+    m->blocks.box = m->boxes_len > 0 ? m->boxes[0] : (struct page_box){ .page = 0 };
+    m->boxes_len = 0;
     const enum shoal_err rc = inner_text__put(&m->blocks, text, format, m->inner, &why);
     if (rc == SHOAL_ETOOBIG) {
         markup_warn(m, "some text is not read: %s", err_why(&why, rc));
@@ -648,6 +650,16 @@ static void put_text(struct markup *m, enum document_format format, const char *
 void markup_html(struct markup *m, struct slice html)
 {
     put_inner_text(m, DOCUMENT_HTML, html);
+}
+
+void markup_markdown_blocks(struct markup *m, struct slice text)
+{
+    put_inner_text(m, DOCUMENT_MARKDOWN, text);
+}
+
+struct parted_blocks *markup_blocks(struct markup *m)
+{
+    return &m->blocks;
 }
 
 void markup_web_page(struct markup *m, struct slice html)

@@ -111,8 +111,14 @@ void markup_table_end(struct markup *m);
 uint32_t markup_table_key(struct markup *m);
 /* Updates the ended tables with the proof's key, unless their part has been handed out. */
 void markup_table_prove(struct markup *m, const struct table_proof *proof);
-/* HTML of the file's own (a mail, a chapter of a book), between blocks. */
+/* HTML of the file's own (a mail, a chapter of a book), between blocks. If there is a box, each of
+ * its blocks gets the first one. */
 void markup_html(struct markup *m, struct slice html);
+/* The same for Markdown. */
+void markup_markdown_blocks(struct markup *m, struct slice text);
+/* Returns where the blocks go (block_parts.h), for a reader that looks at the tables of such texts.
+ */
+struct parted_blocks *markup_blocks(struct markup *m);
 /* In place of all of the above: the file is a page of the web, and stays that. */
 void markup_web_page(struct markup *m, struct slice html);
 /* Or it is plain text or Markdown. May come many times, each with whole lines.

@@ -57,7 +57,7 @@ DIRECTORIES = {
 EMBEDDED_CLIENT = {"rag", "models", "server", "extract", "query", "shard", "index", "wire", "base"}
 PARSERS = ("text/parse/", "extract/parser/worker.c", "extract/markup.", "extract/block_parts.",
            "extract/inner_text.", "extract/html_scan.", "extract/markup/", "extract/office/",
-           "extract/pdf/")
+           "extract/pdf/", "extract/converted/")
 
 # Header prefix -> the room that wraps it, or the rooms that each use it for themselves. Headers
 # that are not listed are the C library's.

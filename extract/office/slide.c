@@ -265,6 +265,13 @@ static enum shoal_err write_block(struct slide *s, struct slide_block *block)
     return SHOAL_OK;
 }
 
+void slide__head_untitled(struct markup *out, uint32_t number)
+{
+    char title[32];
+    (void)snprintf(title, sizeof(title), "Slide %u", number);
+    markup_heading_resume(out, 1, slice_from_str(title));
+}
+
 enum shoal_err slide__write(struct slide *s, uint32_t number)
 {
     arrange(s);
@@ -273,13 +280,10 @@ enum shoal_err slide__write(struct slide *s, uint32_t number)
     const size_t len = s->shapes.len / sizeof(*shapes);
     const bool has_title = !line_is_blank(buf_slice(&s->title));
     markup_page(s->out, number);
-    if (!has_title) { /* or its text would stand under the title before */
-        buf_printf(&s->title, "Slide %u", number);
-    }
-    if (has_title || len > 0) {
+    if (has_title) {
         markup_heading(s->out, 1, buf_slice(&s->title));
-    } else { /* The text of its pictures may follow. */
-        markup_heading_resume(s->out, 1, buf_slice(&s->title));
+    } else { /* or its text would stand under the title before */
+        slide__head_untitled(s->out, number);
     }
     enum shoal_err rc = SHOAL_OK;
     for (size_t i = 0; i < len; i++) {

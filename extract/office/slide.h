@@ -55,6 +55,9 @@ void slide__drawing(struct slide *s,
 /* The shapes to come are the speaker's notes. They follow the others, wherever they stand. */
 void slide__begin_notes(struct slide *s);
 
+/* Gives the blocks to come the heading of a slide without a title, unless a heading comes first. */
+void slide__head_untitled(struct markup *out, uint32_t number);
+
 /* Writes the slide as the page with this number, unless it has no text, and empties it.
  * SHOAL_ENOMEM, SHOAL_ETOOBIG. */
 SHOAL_MUST_CHECK enum shoal_err slide__write(struct slide *s, uint32_t number);

@@ -6,6 +6,7 @@
 #include "base/log.h"
 #include "base/scan.h"
 #include "base/scope.h"
+#include "extract/conversion.h"
 #include "extract/reader.h"
 #include "rag/ingest/extractor.h"
 #include "text/document.h"
@@ -197,20 +198,51 @@ static enum shoal_err call_guarded(const struct converter_job *job, const char *
     return rc;
 }
 
-static enum shoal_err convert(const struct converter_job *job, const char *name,
+static enum shoal_err keep_first_part(void *arg, const struct extract_part *part,
+                                      struct errbuf *why)
+{
+    (void)why;
+    (void)buf_printf(arg, "%s\n%zu\n", part->type, part->text.len);
+    TRY(buf_append_slice(arg, part->text));
+    return SHOAL_ECANCELED;
+}
+
+/* Writes the input of extract/conversion.h. The own reader has its own process and half of the time
+ * that is left, so a file that breaks it is still converted. The reader of the input warns then. */
+static enum shoal_err add_own_reading(const struct converter_job *job,
+                                      const struct extract_source *file, struct slice reply,
+                                      struct buf *out)
+{
+    const struct extract_source source = {
+        .fd = file->fd, .name = file->name, .type = CONVERSION_OWN, .ocr = EXTRACT_OCR_OFF
+    };
+    struct query_context ctx = *job->ctx;
+    struct errbuf unused = { 0 };
+    const uint64_t now_ns = clock_mono_ns(ctx.clock);
+    ctx.deadline_ns -= ctx.deadline_ns > now_ns ? (ctx.deadline_ns - now_ns) / 2 : 0;
+    if (extractor_read(job->gateway, &ctx, &source, keep_first_part, out, &unused) !=
+        SHOAL_ECANCELED) {
+        (void)buf_append_str(out, "\n\n");
+    }
+    return buf_append_slice(out, reply);
+}
+
+static enum shoal_err convert(const struct converter_job *job, const struct extract_source *file,
                               struct converted_parts *p, struct errbuf *why)
 {
     SCOPED(buf_release) struct buf text = buf_make(DOCUMENT_BYTES_MAX);
-    struct extract_source source = { .name = name };
+    SCOPED(buf_release) struct buf input = buf_make(2 * (size_t)DOCUMENT_BYTES_MAX);
+    struct extract_source source = { .name = file->name };
     if (!converter_is_allowed(job->converter, job->collection, job->ctx)) {
         return err_set(why, SHOAL_EDENIED, CONVERTER_FORBIDDEN);
     }
-    TRY(call_guarded(job, name, &text, &source.type, why));
+    TRY(call_guarded(job, file->name, &text, &source.type, why));
     p->has_answered = true;
     if (text.len == 0 || !json_is_utf8(buf_slice(&text))) {
         return err_set(why, SHOAL_EPARSE, "it returned no text in UTF-8");
     }
-    TRY(extract_open_bytes(buf_slice(&text), &source.fd, why));
+    TRY(add_own_reading(job, file, buf_slice(&text), &input));
+    TRY(extract_open_bytes(buf_slice(&input), &source.fd, why));
     const enum shoal_err rc = extractor_read(job->gateway, job->ctx, &source, on_part, p, why);
     (void)close(source.fd);
     return rc;
@@ -225,7 +257,7 @@ enum shoal_err converter_extract(const struct converter_job *job,
         return extractor_read(job->gateway, ctx, source, take, arg, why);
     }
     struct converted_parts p = { .take = take, .arg = arg, .mark = job->converter->mark };
-    enum shoal_err rc = convert(job, source->name, &p, why);
+    enum shoal_err rc = convert(job, source, &p, why);
     if (rc == SHOAL_OK || p.has_begun || job->has_missed == NULL) {
         return rc;
     }

@@ -46,21 +46,12 @@ class Service(http.server.BaseHTTPRequestHandler):
     def do_PUT(self) -> None:
         body = self.rfile.read(int(self.headers["Content-Length"]))
         self.requests.append((self.path, self.headers, body))
-        if self.path == "/tika":
-            whole(200, b'<html><body><div class="page"><p>The quay opens at six.</p></div>'
-                  b'<div class="page"/><div class="page"><p>Mooring is free.</p></div>')(self)
-        elif self.path == "/v1/convert/source":
-            mark = json.loads(body)["options"]["md_page_break_placeholder"]
-            whole(200, {"status": "success",
-                        "document": {"md_content": PAGES.replace("\f", mark)}})(self)
-        elif self.path == "/echo":
+        if self.path == "/echo":
             order = json.loads(body.splitlines()[-1])
             whole(order["status"], b"Please wait.", Content_Type=order["type"])(self)
         else:
             whole(200 if self.path == "/plain" else 307, PAGES.encode(), Location="/plain",
                   Content_Type="text/Markdown; charset=utf-8")(self)
-
-    do_POST = do_PUT
 
 
 class Rig:
@@ -110,7 +101,7 @@ def running(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Rig]:
     url = f"http://127.0.0.1:{service.server_port}"
     command = f"{sys.executable} {folder}/convert.py {folder}/calls $HOME;"
     converters = [f"slow* timeout=3 {command}", f"cloud* zone=us {command}",
-                  f"tika* {url}/tika", f"docling* key-env=SECRET {url}/v1/convert/source",
+                  f"tika* {url}/tika",
                   f"plain* zone=eu key-env=SECRET {url}/plain", f"moved* {url}/moved",
                   f"echo* {url}/echo", f"*.pdf,*.odd {command}"]
     with Provider() as provider, Shoald(folder / "data", env={"SECRET": "hush"}, args=[
@@ -140,13 +131,11 @@ def test_a_command_gets_a_path_and_no_secret_and_leaves_nothing(rig: Rig) -> Non
     assert rig.pages("other.bin") == {"hello": 1} and len(rig.calls()) == 1
 
 
-@pytest.mark.parametrize("name", ["tika.pdf", "docling.pdf", "plain.pdf"])
-def test_a_server_gets_the_file(rig: Rig, name: str) -> None:
+def test_a_server_gets_the_file(rig: Rig) -> None:
+    name = "plain.pdf"
     assert rig.put(name, file()) == ""
     [(_, fields, body)] = Service.requests
-    if name == "docling.pdf":
-        body = base64.b64decode(json.loads(body)["sources"][0]["base64_string"])
-    assert body == file() and ("hush" in str(fields)) == (name != "tika.pdf")
+    assert body == file() and fields["Authorization"] == "Bearer hush"
     pages = rig.ok("POST", "/read", {"document": name, "page": 3})
     assert "Mooring" in json.dumps(pages) and "quay" not in json.dumps(pages)
 
