@@ -33,6 +33,21 @@ struct model_wait {
  * file says nothing about them. */
 #define EMBED_IMAGE_BYTES 4096u
 
+/* What becomes of a text that is longer than its embedder reads. The numbers are on the wire. */
+enum long_texts {
+    LONG_TEXTS_IN_PARTS = 0, /* Its vector is the mean of its parts'. */
+    LONG_TEXTS_CUT = 1,      /* A client has asked for that. The result marks the text. */
+    /* It is read in parts too, but a provider's refusal is returned: the caller can make better
+     * parts, which repeat a title. */
+    LONG_TEXTS_MAY_BE_REFUSED = 2
+};
+
+/* Returns whether a model's error may be about its texts, or about how many they are. */
+static inline bool model_is_refusal(enum shoal_err rc)
+{
+    return rc == SHOAL_EINVAL || rc == SHOAL_ETOOBIG;
+}
+
 struct embed_request {
     struct slice model; /* empty: the default */
     const struct slice *texts;
@@ -44,14 +59,16 @@ struct embed_request {
     /* A client's request in OpenAI's API, which a provider gets in the place of the texts. The
      * result then has only `reply` and `tokens`. May be empty. */
     struct slice body;
+    enum long_texts long_texts;
+    uint32_t prefix_len; /* Each part of a long text repeats so many of its first bytes. */
 };
 
 struct embed_result {
     const float *vectors; /* len x dim floats in the arena; each vector has unit length */
     uint32_t dim;
     uint64_t tokens; /* that were read, also after a failure */
-    /* A byte for each text, which is 1 if its end was cut off. It is empty if that is not known:
-     * providers do not tell. */
+    /* A byte for each text, which is 1 if its end was cut off. It is empty if that is not known.
+     */
     struct slice truncated;
     struct slice reply; /* the provider's JSON for a request with a body, in the arena */
 };
@@ -67,10 +84,11 @@ struct rank_request {
     struct slice question;
     const struct slice *texts;
     size_t len;
-    uint32_t within_ms; /* A text that a worker has not begun after so long gets NaN. */
+    uint32_t within_ms; /* A text that a worker has not read after so long gets NaN. */
     bool is_paid;       /* metered_rank charges the tokens of a worker too. */
-    /* If it is not NULL, this has `len` flags. Those of the texts that a worker has cut are set. */
+    /* If it is not NULL, this has `len` flags. Those of the texts that were cut are set. */
     bool *truncated;
+    struct text_bounds bounds;
 };
 
 struct rank_stats {

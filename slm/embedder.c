@@ -16,7 +16,6 @@
  * tokenizing it, so the caller's thread does both. */
 #include "slm/embedder.h"
 
-#include "base/array.h"
 #include "base/mem.h"
 #include "base/thread.h"
 #include "slm/embedder_tokens.h"
@@ -384,92 +383,6 @@ const struct model *embedder__model(const struct embedder *e)
 
 /* --- calls ---------------------------------------------------------------------------------- */
 
-/* All texts' tokens in one array, each cut to the model's context. */
-struct token_list {
-    llama_token *tokens;
-    size_t len;
-    size_t cap;
-    uint32_t *ends;
-};
-
-static enum shoal_err list_add(const struct embedder *e, struct token_list *list, struct slice text,
-                               struct model_input *each)
-{
-    llama_token *tokens = NULL;
-    size_t len = 0;
-    enum shoal_err rc = model__tokenize(&e->model, text, true, false, &tokens, &len);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    if (len == 0) { /* an empty text, and a model without marks */
-        len = 1;
-        tokens = mem_array(1, sizeof(*tokens));
-        if (tokens == NULL) {
-            return SHOAL_ENOMEM;
-        }
-        tokens[0] = llama_vocab_bos(e->model.vocab);
-        tokens[0] = tokens[0] < 0 ? 0 : tokens[0];
-    }
-    size_t max = e->model.info.context_tokens;
-    *each = (struct model_input){ .tokens = (uint32_t)len, .truncated = len > max };
-    if (len > max) {
-        /* The mark at the end is a part of what the model learned: it moves up. */
-        if (e->model.o200k != NULL || llama_vocab_is_control(e->model.vocab, tokens[len - 1])) {
-            tokens[max - 1] = tokens[len - 1];
-        }
-        each->tokens = (uint32_t)max;
-    }
-    rc = ARRAY_SPLICE(NULL, list->tokens, list->len, &list->cap, list->len, tokens, each->tokens);
-    mem_free(tokens);
-    return rc;
-}
-
-static enum shoal_err check_bytes(const struct slice *texts, size_t i, struct errbuf *why)
-{
-    return texts[i].len <= EMBEDDER_TEXT_BYTES_MAX
-               ? SHOAL_OK
-               : err_set(why, SHOAL_ETOOBIG, "text %zu has %zu bytes, at most %d: cut it", i,
-                         texts[i].len, EMBEDDER_TEXT_BYTES_MAX);
-}
-
-enum shoal_err embedder_count(const struct embedder *e, const struct slice *texts, size_t len,
-                              uint32_t *tokens, struct errbuf *why)
-{
-    enum shoal_err rc = SHOAL_OK;
-    for (size_t i = 0; rc == SHOAL_OK && i < len; i++) {
-        llama_token *list = NULL;
-        size_t found = 0;
-        rc = check_bytes(texts, i, why);
-        rc = rc == SHOAL_OK ? model__tokenize(&e->model, texts[i], true, false, &list, &found) : rc;
-        mem_free(list);
-        tokens[i] = (uint32_t)found;
-    }
-    return rc;
-}
-
-static enum shoal_err tokenize_all(const struct embedder *e, const struct slice *texts, size_t len,
-                                   struct token_list *list, struct model_input *each_out,
-                                   struct errbuf *why)
-{
-    list->ends = mem_array(len, sizeof(*list->ends));
-    if (list->ends == NULL) {
-        return SHOAL_ENOMEM;
-    }
-    for (size_t i = 0; i < len; i++) {
-        struct model_input each;
-        enum shoal_err rc = check_bytes(texts, i, why);
-        rc = rc == SHOAL_OK ? list_add(e, list, texts[i], &each) : rc;
-        if (rc != SHOAL_OK) {
-            return rc;
-        }
-        list->ends[i] = (uint32_t)list->len;
-        if (each_out != NULL) {
-            each_out[i] = each;
-        }
-    }
-    return SHOAL_OK;
-}
-
 /* Puts the call in the ring and waits for it. */
 static enum shoal_err call_run(struct embedder *e, struct embed_call *c, uint64_t deadline_ns,
                                struct errbuf *why)
@@ -537,40 +450,4 @@ enum shoal_err embedder__embed_tokens(struct embedder *e, const struct embedder_
     mutex_unlock(&e->lock);
     cond_release(&c.finished);
     return rc;
-}
-
-static enum shoal_err embed(struct embedder *e, const struct slice *texts, size_t len,
-                            bool is_background, uint64_t deadline_ns, float *vectors,
-                            struct model_input *each_out, struct errbuf *why)
-{
-    if (len == 0) {
-        return err_set(why, SHOAL_EINVAL, "no text to embed");
-    }
-    if (len > EMBEDDER_TEXTS_MAX) {
-        return err_set(why, SHOAL_ETOOBIG, "%zu texts, at most %d in one call", len,
-                       EMBEDDER_TEXTS_MAX);
-    }
-    struct token_list list = { .tokens = NULL };
-    enum shoal_err rc = tokenize_all(e, texts, len, &list, each_out, why);
-    if (rc == SHOAL_OK) {
-        const struct embedder_tokens tokens = { list.tokens, list.ends, len, is_background };
-        rc = embedder__embed_tokens(e, &tokens, deadline_ns, vectors, why);
-    }
-    mem_free(list.tokens);
-    mem_free(list.ends);
-    return rc;
-}
-
-enum shoal_err embedder_embed(struct embedder *e, const struct slice *texts, size_t len,
-                              uint64_t deadline_ns, float *vectors, struct model_input *each_out,
-                              struct errbuf *why)
-{
-    return embed(e, texts, len, false, deadline_ns, vectors, each_out, why);
-}
-
-enum shoal_err embedder_embed_in_background(struct embedder *e, const struct slice *texts,
-                                            size_t len, uint64_t deadline_ns, float *vectors,
-                                            struct model_input *each_out, struct errbuf *why)
-{
-    return embed(e, texts, len, true, deadline_ns, vectors, each_out, why);
 }

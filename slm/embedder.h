@@ -3,7 +3,8 @@
  *
  * Threads of its own compute. Callers hand them their texts and wait; texts of several callers
  * share a batch, taken in turns one text from each, so that a question does not wait for the end of
- * an ingest. A text longer than the model's context is cut at a token, and that is reported.
+ * an ingest. A text that is longer than the model's context is read in parts of equal length, and
+ * gets the mean of their vectors.
  *
  * The same text gives the same vector up to rounding (cosine above 0.9999) whatever it was batched
  * with, and bit for bit the same when it is alone.
@@ -50,14 +51,26 @@ const struct model_info *embedder_info(const struct embedder *e);
  * and nothing of the call remains queued. SHOAL_EINVAL len of 0; SHOAL_ETOOBIG more than
  * EMBEDDER_TEXTS_MAX texts or a text over its limit; SHOAL_EBUSY queue full; SHOAL_ETIMEOUT;
  * SHOAL_ECANCELED closing; SHOAL_EIO the model failed; SHOAL_ENOMEM. */
-typedef enum shoal_err embedder_embed_fn(struct embedder *e, const struct slice *texts, size_t len,
-                                         uint64_t deadline_ns, float *vectors,
-                                         struct model_input *each_out, struct errbuf *why);
-SHOAL_MUST_CHECK embedder_embed_fn embedder_embed;
-/* Does the same, but gives way to the machine's other threads. */
-SHOAL_MUST_CHECK embedder_embed_fn embedder_embed_in_background;
+SHOAL_MUST_CHECK enum shoal_err embedder_embed(struct embedder *e, const struct slice *texts,
+                                               size_t len, uint64_t deadline_ns, float *vectors,
+                                               struct model_input *each_out, struct errbuf *why);
 
-/* Counts the tokens that each text has before it is cut, the model's own marks included. It does
+struct embedder_texts {
+    const struct slice *list;
+    size_t len;
+    uint64_t deadline_ns;
+    uint32_t prefix_len; /* Each part of a long text repeats so many of its first bytes. */
+    bool truncates;      /* A long text loses its end instead, and each_out tells that. */
+    bool is_background;  /* The call gives way to the machine's other threads. */
+};
+
+/* Is embedder_embed with options. */
+SHOAL_MUST_CHECK enum shoal_err embedder_embed_texts(struct embedder *e,
+                                                     const struct embedder_texts *texts,
+                                                     float *vectors, struct model_input *each_out,
+                                                     struct errbuf *why);
+
+/* Counts the tokens that each text has as a whole, the model's own marks included. It does
  * not wait for the model. SHOAL_ETOOBIG a text over its limit; SHOAL_ENOMEM. */
 SHOAL_MUST_CHECK enum shoal_err embedder_count(const struct embedder *e, const struct slice *texts,
                                                size_t len, uint32_t *tokens, struct errbuf *why);

@@ -98,7 +98,7 @@ enum shoal_err entailment_judge(struct entailment *e, struct slice premise,
         return err_set(why, SHOAL_EINVAL, "%zu hypotheses; at most %d", len,
                        ENTAILMENT_HYPOTHESES_MAX);
     }
-    const struct text_pairs pairs = { premise, hypotheses, len, deadline_ns };
+    const struct text_pairs pairs = { premise, hypotheses, len, .deadline_ns = deadline_ns };
     const enum shoal_err rc = pair_scorer__score(&e->scorer, &pairs, outputs, each, why);
     for (size_t i = 0; rc == SHOAL_OK && i < len; i++) {
         float *own = outputs + i * LABELS;

@@ -16,11 +16,19 @@
 #define SHOAL_SLM_PAIR_LAYOUT_H
 
 #include "slm/encoder/encoder_pass.h"
+#include "slm/token_parts.h"
 
 struct token_run {
     llama_token *list; /* mem_free */
     size_t len;
 };
+
+static inline struct token_run token_run_part(struct token_run run, struct token_parts parts,
+                                              size_t i)
+{
+    const struct token_range range = token_parts_at(parts, i);
+    return (struct token_run){ range.len > 0 ? run.list + range.begin : NULL, range.len };
+}
 
 struct pair_layout {
     const struct model *model;

@@ -6,6 +6,7 @@
 #include "base/order.h"
 #include "base/pool.h"
 #include "base/pool_each.h"
+#include "base/scope.h"
 #include "slm/encoder/bert.h"
 
 #include <assert.h>
@@ -14,6 +15,9 @@
 #include <string.h>
 
 #define TEXT_TOKENS_MIN 16 /* The context must have room for so many besides the marks. */
+/* Neighbouring parts share an eighth of their room, so that most sentences are whole in one. */
+#define OVERLAP_SHARE 8
+#define PARTED_OUTPUTS_MAX 2 /* of a scorer that reads in parts */
 
 /* --- open and close --------------------------------------------------------------------------- */
 
@@ -73,7 +77,7 @@ struct pair_scoring {
     enum shoal_err rcs[PAIR_SCORER_TEXTS_MAX];
 };
 
-/* Returns whether a text had to be cut. */
+/* Shares the room between two texts. Returns whether one had to be shortened. */
 static bool fit(size_t room, struct token_run *a, struct token_run *b)
 {
     if (a->len + b->len <= room) {
@@ -86,21 +90,74 @@ static bool fit(size_t room, struct token_run *a, struct token_run *b)
     return true;
 }
 
-static enum shoal_err compute(struct pair_scoring *c, size_t i, struct token_run second,
-                              struct encoder_pass *slot)
+/* Reads one pair of parts, and keeps its outputs if they are the best so far. */
+static enum shoal_err compute(struct pair_scoring *c, size_t i, struct token_run first,
+                              struct token_run second, struct encoder_pass *slot)
 {
     const struct pair_scorer *s = c->scorer;
-    struct token_run first = c->first;
-    const size_t room = s->encoder.model.info.context_tokens - pair_layout__marks_len(&s->layout);
-    c->each[i].truncated = fit(room, &first, &second);
+    float *best = c->outputs + i * s->outputs;
     pair_layout__put(&s->layout, first, second, slot);
-    c->each[i].tokens = (uint32_t)slot->context.batch.n_tokens;
+    c->each[i].tokens += (uint32_t)slot->context.batch.n_tokens;
     const float *found = encoder_pass__run(slot) ? encoder_pass__output(slot, 0) : NULL;
     for (size_t k = 0; k < s->outputs; k++) {
         if (found == NULL || !isfinite(found[k])) {
             return SHOAL_EIO;
         }
-        c->outputs[i * s->outputs + k] = found[k];
+    }
+    if (found != NULL && (isnan(best[0]) || found[0] > best[0])) {
+        memcpy(best, found, s->outputs * sizeof(*best));
+    }
+    return SHOAL_OK;
+}
+
+/* Leaves the outputs of the best of the text's first `len` parts. The slot is given back after
+ * each, so that other callers get their turn. SHOAL_ETIMEOUT: some were not read. */
+static enum shoal_err read_parts(struct pair_scoring *c, size_t i, struct token_run first,
+                                 struct token_run second, struct token_parts parts, size_t len)
+{
+    struct cross_encoder *e = &c->scorer->encoder;
+    c->outputs[i * c->scorer->outputs] = NAN;
+    for (size_t k = 0; k < len; k++) {
+        struct encoder_pass *slot = cross_encoder__acquire(e, c->pairs->deadline_ns);
+        if (slot == NULL) {
+            return SHOAL_ETIMEOUT;
+        }
+        const enum shoal_err rc = compute(c, i, first, token_run_part(second, parts, k), slot);
+        cross_encoder__give_back(e, slot);
+        TRY(rc);
+    }
+    return SHOAL_OK;
+}
+
+/* The parts of a question are averaged. Their best would be no measure: models were trained on
+ * short questions, and give some long ones a high score with any text. */
+static enum shoal_err read_pair(struct pair_scoring *c, size_t i, struct token_run second)
+{
+    struct pair_scorer *s = c->scorer;
+    const struct text_bounds bounds = c->pairs->bounds;
+    const size_t room = s->encoder.model.info.context_tokens - pair_layout__marks_len(&s->layout);
+    const size_t whole_len = second.len;
+    second.len = bounds.tokens_max > 0 ? min_u64(whole_len, bounds.tokens_max) : whole_len;
+    struct token_run first_fitting = c->first;
+    struct token_run second_fitting = second;
+    const bool is_cut = fit(room, &first_fitting, &second_fitting) && !s->reads_in_parts;
+    const struct token_parts firsts = token_parts_make(is_cut ? first_fitting.len : c->first.len,
+                                                       first_fitting.len,
+                                                       first_fitting.len / OVERLAP_SHARE);
+    const struct token_parts seconds = token_parts_make(is_cut ? second_fitting.len : second.len,
+                                                        second_fitting.len,
+                                                        second_fitting.len / OVERLAP_SHARE);
+    const size_t read = bounds.parts_max > 0 ? min_u64(seconds.len, bounds.parts_max) : seconds.len;
+    c->each[i].truncated = is_cut || second.len < whole_len || read < seconds.len;
+    float *outputs = c->outputs + i * s->outputs;
+    float sums[PARTED_OUTPUTS_MAX] = { 0 };
+    assert(firsts.len == 1 || s->outputs <= PARTED_OUTPUTS_MAX);
+    for (size_t k = 0; k < firsts.len; k++) {
+        TRY(read_parts(c, i, token_run_part(c->first, firsts, k), second, seconds, read));
+        for (size_t n = 0; firsts.len > 1 && n < s->outputs; n++) {
+            sums[n] += outputs[n];
+            outputs[n] = sums[n] / (float)(k + 1);
+        }
     }
     return SHOAL_OK;
 }
@@ -108,21 +165,17 @@ static enum shoal_err compute(struct pair_scoring *c, size_t i, struct token_run
 static bool score_pair(void *arg, size_t i, unsigned worker)
 {
     struct pair_scoring *c = arg;
-    struct cross_encoder *e = &c->scorer->encoder;
-    const uint64_t deadline_ns = c->pairs->deadline_ns;
+    const size_t outputs = c->scorer->outputs;
     struct token_run second = { .list = NULL };
     (void)worker;
-    c->rcs[i] = pair_layout__tokenize(&c->scorer->layout, 1, c->pairs->seconds[i], &second);
-    if (c->rcs[i] != SHOAL_OK) {
-        return false;
-    }
-    struct encoder_pass *slot = cross_encoder__acquire(e, deadline_ns);
-    if (slot != NULL) {
-        c->rcs[i] = compute(c, i, second, slot);
-        cross_encoder__give_back(e, slot);
-    }
+    enum shoal_err rc = pair_layout__tokenize(&c->scorer->layout, 1, c->pairs->seconds[i], &second);
+    rc = rc == SHOAL_OK ? read_pair(c, i, second) : rc;
     mem_free(second.list);
-    return slot != NULL && c->rcs[i] == SHOAL_OK;
+    for (size_t k = 0; rc == SHOAL_ETIMEOUT && k < outputs; k++) {
+        c->outputs[i * outputs + k] = NAN;
+    }
+    c->rcs[i] = rc == SHOAL_ETIMEOUT ? SHOAL_OK : rc;
+    return rc == SHOAL_OK;
 }
 
 enum shoal_err pair_scorer__score(struct pair_scorer *s, const struct text_pairs *pairs,
@@ -133,6 +186,11 @@ enum shoal_err pair_scorer__score(struct pair_scorer *s, const struct text_pairs
     enum shoal_err rc = pair_layout__tokenize(&s->layout, 0, pairs->first, &c.first);
     if (rc != SHOAL_OK) {
         return rc;
+    }
+    if (s->reads_in_parts && c.first.len > RERANKER_QUESTION_TOKENS_MAX) {
+        mem_free(c.first.list);
+        return err_set(why, SHOAL_EINVAL, "the question has %zu tokens; a reranker takes %d",
+                       c.first.len, RERANKER_QUESTION_TOKENS_MAX);
     }
     for (size_t i = 0; i < pairs->len * s->outputs; i++) {
         outputs[i] = NAN;

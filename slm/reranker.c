@@ -28,6 +28,7 @@ enum shoal_err reranker_open(const struct reranker_config *config, struct rerank
     const struct model_info *info = reranker_info(r);
     enum shoal_err rc = pair_scorer__init(&r->scorer, &config->model, config->clock,
                                           config->threads, why);
+    r->scorer.reads_in_parts = true;
     r->has_probabilities = strcmp(info->arch, "qwen3") == 0 || strcmp(info->arch, "qwen3vl") == 0;
     if (rc == SHOAL_OK && r->scorer.outputs != (r->has_probabilities ? 2 : 1)) {
         rc = err_set(why, SHOAL_EINVAL, "%s ranks no texts: it sorts them into %zu classes",
@@ -58,12 +59,21 @@ enum shoal_err reranker_score(struct reranker *r, struct slice question, const s
                               size_t len, uint64_t deadline_ns, float *scores,
                               struct model_input *each_out, struct errbuf *why)
 {
+    const struct text_pairs pairs = {
+        .first = question, .seconds = texts, .len = len, .deadline_ns = deadline_ns
+    };
+    return reranker_score_pairs(r, &pairs, scores, each_out, why);
+}
+
+enum shoal_err reranker_score_pairs(struct reranker *r, const struct text_pairs *pairs,
+                                    float *scores, struct model_input *each_out, struct errbuf *why)
+{
     float outputs[2 * RERANKER_TEXTS_MAX];
+    const size_t len = pairs->len;
     if (len > RERANKER_TEXTS_MAX) {
         return err_set(why, SHOAL_EINVAL, "%zu texts to rank; at most %d", len, RERANKER_TEXTS_MAX);
     }
-    const struct text_pairs pairs = { question, texts, len, deadline_ns };
-    const enum shoal_err rc = pair_scorer__score(&r->scorer, &pairs, outputs, each_out, why);
+    const enum shoal_err rc = pair_scorer__score(&r->scorer, pairs, outputs, each_out, why);
     for (size_t i = 0; rc == SHOAL_OK && i < len; i++) {
         scores[i] = r->has_probabilities
                         ? logf(outputs[2 * i] + FLT_MIN) - logf(outputs[2 * i + 1] + FLT_MIN)
@@ -84,6 +94,6 @@ enum shoal_err reranker_locate(struct reranker *r, struct slice question, const 
         return err_set(why, SHOAL_EINVAL, "%zu texts to look through; at most %d", len,
                        RERANKER_LOCATE_TEXTS_MAX);
     }
-    const struct text_pairs pairs = { question, texts, len, deadline_ns };
+    const struct text_pairs pairs = { question, texts, len, .deadline_ns = deadline_ns };
     return probe__locate(probe, &r->scorer, &pairs, out, why);
 }

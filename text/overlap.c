@@ -9,7 +9,6 @@
 #include "base/hash.h"
 #include "base/identifier.h"
 #include "base/utf8.h"
-#include "text/sentence.h"
 
 #include <assert.h>
 #include <ctype.h>
@@ -30,8 +29,6 @@
  * them had it. */
 #define SUPPOSED_TEXTS 4
 #define SUPPOSED_WITH_WORD 1
-/* Of a longer text the first are looked at. */
-#define SENTENCES_MAX 64
 
 struct compared_word {
     uint64_t hash;
@@ -325,66 +322,4 @@ enum shoal_err overlap_of(const struct overlap_question *asked, const struct ove
     const enum shoal_err rc = look_for_all(&asked->words, text, 1, arena, found);
     add_up(asked, found, 1, out);
     return rc;
-}
-
-/* --- windows -------------------------------------------------------------------------------- */
-
-/* Grows from the best sentence to the side of its better neighbour, as long as there is room. */
-static struct slice grow(struct slice text, const struct sentence *sentences, const float *overlap,
-                         size_t len, size_t bytes_max)
-{
-    assert(len > 0);
-    size_t first = 0;
-    for (size_t i = 1; i < len; i++) {
-        first = overlap[i] > overlap[first] ? i : first;
-    }
-    size_t last = first;
-    for (;;) {
-        const bool before = first > 0 &&
-                            sentences[last].end - sentences[first - 1].begin <= bytes_max;
-        const bool after = last + 1 < len &&
-                           sentences[last + 1].end - sentences[first].begin <= bytes_max;
-        if (before && (!after || overlap[first - 1] > overlap[last + 1])) {
-            first--;
-        } else if (after) {
-            last++;
-        } else {
-            break;
-        }
-    }
-    return slice_make(text.data + sentences[first].begin,
-                      sentences[last].end - sentences[first].begin);
-}
-
-enum shoal_err overlap_window(const struct overlap_question *asked, struct slice text,
-                              size_t bytes_max, struct arena *arena, struct slice *out)
-{
-    struct sentence sentences[SENTENCES_MAX];
-    struct overlap_text texts[SENTENCES_MAX];
-    float overlap[SENTENCES_MAX];
-    size_t len = 0;
-    *out = text;
-    if (text.len <= bytes_max) {
-        return SHOAL_OK;
-    }
-    for (struct sentence_iter it = sentence_iter(text);
-         len < SENTENCES_MAX && sentence_next(&it, &sentences[len]); len++) {
-        const struct sentence *s = &sentences[len];
-        texts[len] = (struct overlap_text){ .parts = { slice_make(text.data + s->begin,
-                                                                  s->end - s->begin) } };
-    }
-    if (len == 0) {
-        return SHOAL_OK;
-    }
-    float *found = arena_array(arena, asked->words.len * len, sizeof(*found));
-    if (found == NULL) {
-        return SHOAL_ENOMEM;
-    }
-    const enum shoal_err rc = look_for_all(&asked->words, texts, len, arena, found);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    add_up(asked, found, len, overlap);
-    *out = grow(text, sentences, overlap, len, bytes_max);
-    return SHOAL_OK;
 }

@@ -38,11 +38,4 @@ SHOAL_MUST_CHECK enum shoal_err overlap_of(const struct overlap_question *asked,
                                            const struct overlap_text *text, struct arena *arena,
                                            float *out);
 
-/* The sentences in a row, of bytes_max together or one that is longer, around the one that has the
- * most of the question. Words count as they did among the texts that were measured. SHOAL_ENOMEM.
- */
-SHOAL_MUST_CHECK enum shoal_err overlap_window(const struct overlap_question *asked,
-                                               struct slice text, size_t bytes_max,
-                                               struct arena *arena, struct slice *out);
-
 #endif

@@ -559,10 +559,9 @@ static const struct message_table piece_reply = { TABLE(piece_reply_rows, 1) };
 
 #define OF struct wire_embed
 static const struct message_row embed_rows[] = {
-    FIELD(model, WIRE_NAME_MAX),
-    LIST(texts, texts_len, WIRE_TEXTS_MAX, text),
-    FIELD(flow, UINT64_MAX),
-    FIELD(zones, ZONE_LIST_MAX),
+    FIELD(model, WIRE_NAME_MAX),  LIST(texts, texts_len, WIRE_TEXTS_MAX, text),
+    FIELD(flow, UINT64_MAX),      FIELD(zones, ZONE_LIST_MAX),
+    FIELD(long_texts, UINT8_MAX), FIELD(prefix_len, UINT16_MAX),
 };
 static const struct message_table embed = { TABLE(embed_rows, 2) };
 #undef OF

@@ -144,6 +144,9 @@ struct wire_embed {
     const struct slice *texts;
     uint64_t flow; /* as of a call */
     struct slice zones;
+    /* These are as in struct embed_request of models/model_call.h. */
+    uint32_t long_texts;
+    uint32_t prefix_len;
 };
 
 struct wire_embed_reply {

@@ -5,11 +5,13 @@
  *     provider_http.c        sends a request, repeats it, and keeps the key out of errors
  *     provider_models.c      finds out which models there are, and of which kind
  *     provider_encode.c      embeds and reranks
+ *     provider_parts.h       has all of a long text read for that
  *     provider_chat.c        prints a request to generate
  *     provider_members.h     tells which member of ours a provider has refused
  *     provider_generate.c    sends it, and learns what the model refuses
  *     provider_responses.h   translates it for /responses
  *     provider_stream.h      reads the stream that answers it
+ *     thought_filter.h       takes the reasoning out of its text
  *     provider_turn.h        keeps its reasoning for the next round of tools
  *     provider_logprobs.c    reads its logprobs
  *     provider_check.h       tries all of this for a user
@@ -44,6 +46,20 @@ enum provider_dialect {
 
 enum provider_scores { SCORES_UNKNOWN, SCORES_LOGITS, SCORES_PROBABILITIES };
 
+/* What an embedder or a reranker does with a text that is too long. */
+enum provider_cuts {
+    CUTS_UNKNOWN,
+    CUTS_TOLD, /* It refuses the text, or marks it. */
+    CUTS_SILENT
+};
+
+/* What a language model's text begins with. A later value overrules an earlier one. */
+enum provider_opening {
+    OPENING_UNKNOWN,
+    OPENING_PLAIN,   /* It is the answer, or a mark that opens the reasoning. */
+    OPENING_THOUGHTS /* The template has opened the reasoning, so only its end is marked. */
+};
+
 /* A model of a provider. A call notes in it what it has learned: the dimension, the scale of
  * scores, or the members that the provider refuses. */
 struct provider_model {
@@ -53,6 +69,10 @@ struct provider_model {
     bool thinks;     /* Ollama says so, or it has thought before an answer to an own request. */
     bool is_assumed; /* Only the spec names it, and no list. */
     enum provider_scores scores;
+    enum provider_cuts cuts;
+    uint32_t tokens_read; /* It has been seen to read a text of so many to its end. */
+    /* The second is for a client that asks for reasoning, which may change the template. */
+    enum provider_opening openings[2];
     unsigned refused_members; /* bits of provider_members.h */
 };
 
@@ -98,19 +118,21 @@ struct provider_call {
 };
 
 /* Sets the vectors, their dimension and `truncated` in *out. They are in the arena, and each vector
- * has unit length. `truncated` stays empty unless the provider says that it has cut a text.
+ * has unit length. A long text is read as provider_parts.h describes.
  * SHOAL_EINVAL also stands for a failure that these texts cause, and others do not. */
 SHOAL_MUST_CHECK enum shoal_err provider_embed(struct provider_call *call,
                                                const struct embed_request *request,
                                                struct arena *arena, struct embed_result *out,
                                                struct errbuf *why);
-/* Sends a client's request with this model's name, and sets the reply in *out. */
+/* Sends the request's body with this model's name, and sets the reply in *out. The reply cannot be
+ * made of parts, so a text that would be cut unasked is SHOAL_EINVAL. */
 SHOAL_MUST_CHECK enum shoal_err provider_embed_verbatim(struct provider_call *call,
-                                                        struct slice body, struct arena *arena,
+                                                        const struct embed_request *request,
+                                                        struct arena *arena,
                                                         struct embed_result *out,
                                                         struct errbuf *why);
 /* Gives a logit for each text, also where the provider tells probabilities. It reads the request's
- * question and texts, and sets the flags of the texts that the provider says it has cut. */
+ * question, texts and bounds, and sets the flags of the texts that were cut. */
 SHOAL_MUST_CHECK enum shoal_err provider_rank(struct provider_call *call,
                                               const struct rank_request *request, float *scores,
                                               struct errbuf *why);

@@ -328,13 +328,10 @@ static enum shoal_err embed(struct check_run *run, struct slice text, size_t cop
     for (size_t i = 0; i < copies; i++) {
         texts[i] = text;
     }
-    const struct embed_request request = { .texts = texts, .len = copies };
+    const struct embed_request request = { .texts = texts,
+                                           .len = copies,
+                                           .long_texts = LONG_TEXTS_MAY_BE_REFUSED };
     return provider_embed(&call, &request, &arena, &got, &run->why);
-}
-
-static bool is_refusal(enum shoal_err rc)
-{
-    return rc == SHOAL_EINVAL || rc == SHOAL_ETOOBIG;
 }
 
 static void check_embedder(struct check_run *run)
@@ -344,7 +341,7 @@ static void check_embedder(struct check_run *run)
         return;
     }
     enum shoal_err rc = embed(run, SLICE_LIT("Hello"), batch);
-    while (is_refusal(rc) && batch > 1) {
+    while (model_is_refusal(rc) && batch > 1) {
         batch /= 2;
         rc = embed(run, SLICE_LIT("Hello"), batch);
     }
@@ -352,13 +349,14 @@ static void check_embedder(struct check_run *run)
         return;
     }
     rc = embed(run, fill(&run->text, LONG_TEXT_WORDS), 1);
-    if (!is_refusal(rc) && tells_failure(run, "embeddings", rc)) {
+    if (!model_is_refusal(rc) && tells_failure(run, "embeddings", rc)) {
         return;
     }
     tell(run, "embeddings", CHECK_WORKS, "%s gives %" PRIu32 " dimensions; it %s",
          run->model->served.name, run->model->served.dim,
-         rc == SHOAL_OK ? "takes a long text, or cuts it"
-                        : "refuses a long text, which Shoal splits");
+         rc != SHOAL_OK                    ? "refuses a long text, which Shoal splits"
+         : run->model->cuts == CUTS_SILENT ? "cuts a long text, which Shoal splits"
+                                           : "takes a long text");
     if (batch < run->config->spec->batch_len) {
         (void)snprintf(run->setting, sizeof(run->setting), "batch=%" PRIu32, batch);
         tell(run, "batch", CHECK_FAILS, "it takes %" PRIu32 " texts at once, and refuses %" PRIu32,

@@ -1,12 +1,14 @@
 /* The calls of a provider that have one reply: embed and rank. Both send their texts in batches.
  * OpenAI's API has no word for a text that was cut, but another Shoal marks it as "truncated", and
- * Ollama's own API can be told to refuse it. */
+ * Ollama's own API can be told to refuse it. provider_parts.h goes on from there. */
 #include "base/err_cause.h"
 #include "base/job.h"
 #include "base/json/json_body.h"
 #include "base/json/json_literal.h"
 #include "base/json/json_members.h"
 #include "base/scope.h"
+#include "base/utf8.h"
+#include "models/providers/provider_parts.h"
 #include "models/providers/provider_private.h"
 #include "slm/embedder.h"
 
@@ -16,6 +18,7 @@
 
 #define DIM_MAX 65536
 #define EMBED_LANES 4
+#define SCRATCH_BYTES_MAX (256U << 20) /* for the parts of one batch */
 #define BAD_VECTORS "vectors that are missing, empty or of unequal length"
 /* A probability of 0 or 1 becomes a logit of about -16 or 16. */
 #define PROBABILITY_MIN 1e-7
@@ -29,7 +32,6 @@ struct text_batch {
     bool is_probe;
     bool ends_at_500; /* as in struct provider_exchange */
     bool must_fit;    /* It goes to Ollama's own API, which is told to cut no text. */
-    bool is_cut;      /* Ollama has refused its one text, and has then cut it. */
     long status;
 };
 
@@ -162,7 +164,7 @@ static uint32_t dim_of(struct json_value reply)
 
 /* Vectors may come in any order. A row that is not filled yet begins with NaN. */
 static bool take_vectors(struct json_value reply, size_t len, size_t dim, float *rows,
-                         char *truncated)
+                         bool *truncated)
 {
     struct json_value list;
     struct json_value item;
@@ -180,7 +182,7 @@ static bool take_vectors(struct json_value reply, size_t len, size_t dim, float 
             !embedder_normalize(rows + at * dim, rows + at * dim, dim)) {
             return false;
         }
-        truncated[at] = json_is_true(item, "truncated") ? 1 : 0;
+        truncated[at] = json_is_true(item, "truncated");
     }
     return true;
 }
@@ -242,64 +244,80 @@ static enum shoal_err embed_batch(struct provider_call *call, struct text_batch 
                : rc;
 }
 
-/* Ollama does not tell which text is too long. So after a refusal the batch shrinks to its first
- * text, and one that is refused alone is sent again to be cut. A proxy may pass on only /v1. */
-static enum shoal_err embed_at_ollama(struct provider_call *call, struct text_batch *b,
-                                      struct json_doc **reply, struct errbuf *why)
+static enum shoal_err take_rows(const struct parts_reader *r, struct json_value reply, size_t len,
+                                struct provider_rows *out, struct errbuf *why)
 {
-    b->must_fit = true;
-    enum shoal_err rc = send_batch(call, b, reply, why);
-    if (b->status == 400 && b->len > 1) {
-        b->len = 1;
+    const uint32_t dim = dim_of(reply);
+    TRY(dim > 0 ? provider_rows_make(r->arena, len, dim, out) : SHOAL_OK);
+    return dim > 0 && take_vectors(reply, len, dim, out->floats, out->is_cut)
+               ? SHOAL_OK
+               : provider__broken(r->call->provider, BAD_VECTORS, why);
+}
+
+static enum shoal_err send_images(const struct parts_reader *r, struct provider_texts urls,
+                                  struct provider_rows *out, struct errbuf *why)
+{
+    SCOPED(json_free) struct json_doc *reply = NULL;
+    struct text_batch b = { .texts = urls.list, .len = urls.len, .are_images = true };
+    TRY(embed_batch(r->call, &b, &reply, why));
+    return take_rows(r, json_root(reply), b.len, out, why);
+}
+
+/* Ollama's /v1 cuts in silence. It serves a text that is to be cut, and a proxy that passes on no
+ * other route. */
+static enum shoal_err send_texts(const struct parts_reader *r, struct provider_texts texts,
+                                 struct provider_rows *out, struct errbuf *why)
+{
+    SCOPED(json_free) struct json_doc *reply = NULL;
+    struct text_batch b = { .texts = texts.list,
+                            .len = texts.len,
+                            .must_fit = r->call->model->dialect == DIALECT_OLLAMA };
+    const enum shoal_err rc = b.must_fit ? send_batch(r->call, &b, &reply, why) : SHOAL_OK;
+    const bool is_cut = b.status == 400 && b.len == 1 && r->parts_max == 1;
+    b.must_fit = b.must_fit && !is_cut && b.status != 404;
+    if (!b.must_fit) {
         err_clear(why);
-        rc = send_batch(call, b, reply, why);
     }
-    if (b->status != 400 && b->status != 404) {
-        return rc;
-    }
-    b->must_fit = false;
-    b->is_cut = b->status == 400;
-    err_clear(why);
-    return embed_batch(call, b, reply, why);
+    TRY(b.must_fit ? rc : embed_batch(r->call, &b, &reply, why));
+    TRY(take_rows(r, json_root(reply), b.len, out, why));
+    out->is_cut[0] |= is_cut;
+    out->is_certain = b.must_fit || is_cut;
+    return SHOAL_OK;
 }
 
 static enum shoal_err embed_in_turn(struct provider_call *call, const struct embed_request *request,
                                     struct arena *arena, struct embed_result *out,
                                     struct errbuf *why)
 {
-    const enum provider_dialect dialect = call->model->dialect;
     const size_t len = request->len;
-    char *truncated = arena_alloc(arena, len);
-    TRY_ALLOC(truncated);
-    float *rows = NULL;
-    uint32_t dim = 0;
-    /* The rest of a batch that has shrunk goes one by one, and so do images at vLLM. */
-    size_t singles_end = request->are_images && dialect == DIALECT_VLLM ? len : 0;
+    const bool goes_singly = request->are_images && call->model->dialect == DIALECT_VLLM;
+    struct provider_rows all = { .width = 0 };
     for (size_t at = 0; at < len;) {
-        const size_t wanted = at < singles_end ? 1 : batch_len(call, len - at);
-        struct text_batch b = { .texts = request->texts + at,
-                                .len = wanted,
-                                .are_images = request->are_images };
-        SCOPED(json_free) struct json_doc *reply = NULL;
-        TRY(dialect == DIALECT_OLLAMA && !b.are_images ? embed_at_ollama(call, &b, &reply, why)
-                                                       : embed_batch(call, &b, &reply, why));
-        if (at == 0) {
-            dim = dim_of(json_root(reply));
-            rows = arena_array(arena, len * dim + 1, sizeof(*rows));
-            TRY_ALLOC(rows);
-        }
-        if (dim == 0 ||
-            !take_vectors(json_root(reply), b.len, dim, rows + at * dim, truncated + at)) {
+        SCOPED(arena_release) struct arena scratch = arena_make(SCRATCH_BYTES_MAX);
+        const struct parts_reader reader = {
+            .call = call,
+            .arena = &scratch,
+            .send = send_texts,
+            .prefix_len = request->prefix_len,
+            .parts_max = request->long_texts == LONG_TEXTS_CUT,
+            .passes_refusals = request->long_texts == LONG_TEXTS_MAY_BE_REFUSED,
+        };
+        const struct provider_texts batch = { .list = request->texts + at,
+                                              .len = goes_singly ? 1 : batch_len(call, len - at) };
+        struct provider_rows got = { .width = 0 };
+        TRY((request->are_images ? send_images : provider_parts_read)(&reader, batch, &got, why));
+        TRY(at == 0 ? provider_rows_make(arena, len, got.width, &all) : SHOAL_OK);
+        if (got.width != all.width) {
             return provider__broken(call->provider, BAD_VECTORS, why);
         }
-        truncated[at] = (char)(truncated[at] || b.is_cut);
-        singles_end = b.len < wanted ? at + wanted : singles_end;
-        at += b.len;
+        memcpy(all.floats + at * all.width, got.floats, batch.len * all.width * sizeof(float));
+        memcpy(all.is_cut + at, got.is_cut, batch.len * sizeof(bool));
+        at += batch.len;
     }
-    call->model->served.dim = dim;
-    out->dim = dim;
-    out->vectors = rows;
-    out->truncated = slice_make(truncated, memchr(truncated, 1, len) != NULL ? len : 0);
+    call->model->served.dim = all.width;
+    out->dim = all.width;
+    out->vectors = all.floats;
+    out->truncated = slice_make(all.is_cut, len);
     return SHOAL_OK;
 }
 
@@ -344,7 +362,7 @@ static enum shoal_err join_results(const struct embed_lane *lanes, size_t len, s
     }
     out->dim = dim;
     out->vectors = rows;
-    out->truncated = slice_make(truncated, memchr(truncated, 1, len) != NULL ? len : 0);
+    out->truncated = slice_make(truncated, len);
     return SHOAL_OK;
 }
 
@@ -362,7 +380,7 @@ enum shoal_err provider_embed(struct provider_call *call, const struct embed_req
     for (size_t at = 0; at < request->len; at += share, end++) {
         *end = (struct embed_lane){ .call = *call, .model = *call->model, .request = *request };
         end->call.model = &end->model;
-        end->call.tokens = 0;
+        end->call.tokens = end->call.probe_tokens = 0;
         end->request.texts += at;
         end->request.len = request->len - at < share ? request->len - at : share;
         arena_init(&end->arena, arena->max);
@@ -370,6 +388,7 @@ enum shoal_err provider_embed(struct provider_call *call, const struct embed_req
     job_each("embed", (size_t)(end - lanes), run_lane, lanes);
     for (const struct embed_lane *l = lanes; l < end; l++) {
         call->tokens += l->call.tokens;
+        call->probe_tokens += l->call.probe_tokens;
     }
     *call->model = lanes->model;
     const enum shoal_err rc = join_results(lanes, request->len, arena, out, why);
@@ -379,18 +398,63 @@ enum shoal_err provider_embed(struct provider_call *call, const struct embed_req
     return rc;
 }
 
-static enum shoal_err print_verbatim(const struct provider_call *call, struct slice body,
-                                     struct buf *out, struct errbuf *why)
+/* The providers' members that ask for a cut all begin alike: truncate, truncation and
+ * truncate_prompt_tokens. The provider obeys them itself. */
+static bool speaks_of_cuts(struct json_value body)
 {
-    SCOPED(json_free) struct json_doc *doc = NULL;
+    struct json_value v;
+    struct slice key;
+    for (struct json_iter it = json_iter(body); json_next(&it, &key, &v);) {
+        if (slice_begins(key, "truncat") && json_kind(v) != JSON_NULL) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static enum shoal_err refuse_if_cut(struct provider_call *call, struct json_value input, size_t i,
+                                    struct errbuf *why)
+{
+    SCOPED(arena_release) struct arena scratch = arena_make(SCRATCH_BYTES_MAX);
+    const struct parts_reader reader = { .call = call, .arena = &scratch, .send = send_texts };
+    struct slice text;
+    bool is_cut = false;
+    TRY(json_string(input, &text) ? provider_parts_would_cut(&reader, text, &is_cut, why)
+                                  : SHOAL_OK);
+    return is_cut ? err_set(why, SHOAL_EINVAL,
+                            "input[%zu]: the input length exceeds the context length of %s; "
+                            "a request with only a model and texts is read in parts",
+                            i, call->model->served.name)
+                  : SHOAL_OK;
+}
+
+static enum shoal_err refuse_cuts(struct provider_call *call, struct json_value body,
+                                  struct errbuf *why)
+{
+    struct json_value input;
+    size_t i = 0;
+    if (speaks_of_cuts(body) || !json_get(body, "input", &input)) {
+        return SHOAL_OK;
+    }
+    if (json_kind(input) != JSON_ARRAY) {
+        return refuse_if_cut(call, input, 0, why);
+    }
+    for (struct json_iter it = json_iter(input); json_next(&it, NULL, &input); i++) {
+        TRY(refuse_if_cut(call, input, i, why));
+    }
+    return SHOAL_OK;
+}
+
+static enum shoal_err print_verbatim(const struct provider_call *call, struct json_value body,
+                                     struct buf *out)
+{
     struct json_writer w;
     struct json_value v;
     struct slice key;
-    TRY(json_parse(body, &doc, why));
     json_writer_init(&w, out);
     json_begin_object(&w);
     json_member_str(&w, "model", call->model->served.name);
-    for (struct json_iter it = json_iter(json_root(doc)); json_next(&it, &key, &v);) {
+    for (struct json_iter it = json_iter(body); json_next(&it, &key, &v);) {
         if (!slice_is(key, "model")) {
             provider__copy_member(&w, key, v);
         }
@@ -399,20 +463,23 @@ static enum shoal_err print_verbatim(const struct provider_call *call, struct sl
     return out->failed;
 }
 
-enum shoal_err provider_embed_verbatim(struct provider_call *call, struct slice body,
-                                       struct arena *arena, struct embed_result *out,
-                                       struct errbuf *why)
+enum shoal_err provider_embed_verbatim(struct provider_call *call,
+                                       const struct embed_request *request, struct arena *arena,
+                                       struct embed_result *out, struct errbuf *why)
 {
+    SCOPED(json_free) struct json_doc *body = NULL;
     SCOPED(json_free) struct json_doc *reply = NULL;
     SCOPED(buf_release) struct buf text = buf_make(PROVIDER_REQUEST_BYTES_MAX);
     struct json_value data;
-    TRY(print_verbatim(call, body, &text, why));
+    TRY(json_parse(request->body, &body, why));
+    TRY(request->long_texts == LONG_TEXTS_CUT ? SHOAL_OK : refuse_cuts(call, json_root(body), why));
+    TRY(print_verbatim(call, json_root(body), &text));
     struct provider_exchange x = { .route = "/embeddings",
                                    .body = buf_slice(&text),
                                    .deadline_ns = call->deadline_ns,
                                    .is_tried_once = call->is_tried_once };
     TRY(provider__exchange_json(call->provider, &x, &reply, why));
-    const struct text_batch estimate = { .texts = &body, .len = 1 };
+    const struct text_batch estimate = { .texts = &request->body, .len = 1 };
     call->tokens += tokens_of(&estimate, json_root(reply));
     if (!json_get(json_root(reply), "data", &data) || json_len(data) == 0) {
         return provider__broken(call->provider, "no vectors", why);
@@ -530,25 +597,60 @@ static float logit_of(double score, enum provider_scores scale)
     return (float)log(p / (1 - p));
 }
 
+static enum shoal_err send_pairs(const struct parts_reader *r, struct provider_texts texts,
+                                 struct provider_rows *out, struct errbuf *why)
+{
+    double *told = arena_array(r->arena, texts.len, sizeof(*told));
+    TRY_ALLOC(told);
+    TRY(provider_rows_make(r->arena, texts.len, 1, out));
+    struct text_batch b = {
+        .question = texts.question, .texts = texts.list, .len = texts.len, .truncated = out->is_cut
+    };
+    TRY(rank_batch(r->call, &b, told, why));
+    for (size_t i = 0; i < b.len; i++) {
+        out->floats[i] = logit_of(told[i], r->call->model->scores);
+    }
+    return SHOAL_OK;
+}
+
+/* Ranks the texts from `at` on. The model's tokens are not known, so a bound on them is estimated.
+ */
+static enum shoal_err rank_in_parts(struct provider_call *call, const struct rank_request *request,
+                                    size_t at, float *scores, struct errbuf *why)
+{
+    SCOPED(arena_release) struct arena scratch = arena_make(SCRATCH_BYTES_MAX);
+    const struct parts_reader reader = {
+        .call = call, .arena = &scratch, .send = send_pairs, .parts_max = request->bounds.parts_max
+    };
+    const size_t bytes_max = (size_t)request->bounds.tokens_max * PROVIDER_TOKEN_BYTES;
+    struct slice list[PROVIDER_BATCH_LEN_MAX];
+    const struct provider_texts batch = { request->question.len > 0 ? request->question
+                                                                    : SLICE_LIT(" "),
+                                          list, batch_len(call, request->len - at) };
+    struct provider_rows got;
+    for (size_t i = 0; i < batch.len; i++) {
+        list[i] = request->texts[at + i];
+        list[i].len = bytes_max > 0 ? utf8_cut(list[i], bytes_max) : list[i].len;
+    }
+    TRY(provider_parts_read(&reader, batch, &got, why));
+    for (size_t i = 0; i < batch.len; i++) {
+        scores[at + i] = got.floats[i];
+        if (request->truncated != NULL) {
+            request->truncated[at + i] = got.is_cut[i] || list[i].len < request->texts[at + i].len;
+        }
+    }
+    return SHOAL_OK;
+}
+
 enum shoal_err provider_rank(struct provider_call *call, const struct rank_request *request,
                              float *scores, struct errbuf *why)
 {
     struct text_batch b = { .len = 0 };
-    double told[PROVIDER_BATCH_LEN_MAX];
     if (call->model->scores == SCORES_UNKNOWN) {
         TRY(learn_scale(call, &b, why));
     }
-    for (size_t at = 0; at < request->len; at += b.len) {
-        b = (struct text_batch){
-            .question = request->question.len > 0 ? request->question : SLICE_LIT(" "),
-            .texts = request->texts + at,
-            .len = batch_len(call, request->len - at),
-            .truncated = request->truncated == NULL ? NULL : request->truncated + at,
-        };
-        TRY(rank_batch(call, &b, told, why));
-        for (size_t i = 0; i < b.len; i++) {
-            scores[at + i] = logit_of(told[i], call->model->scores);
-        }
+    for (size_t at = 0; at < request->len; at += batch_len(call, request->len - at)) {
+        TRY(rank_in_parts(call, request, at, scores, why));
     }
     return SHOAL_OK;
 }

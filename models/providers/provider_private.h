@@ -78,9 +78,11 @@ bool provider__hand_on_logprobs(const struct generate_listener *to, size_t wante
                                 struct json_value logprobs);
 
 /* This is the usual size of a token of English. */
+#define PROVIDER_TOKEN_BYTES 4
+
 static inline uint64_t provider__estimate_tokens(uint64_t bytes)
 {
-    return (bytes + 3) / 4;
+    return (bytes + PROVIDER_TOKEN_BYTES - 1) / PROVIDER_TOKEN_BYTES;
 }
 
 /* Prints a member that was read from another object. */

@@ -534,6 +534,13 @@ void provider_registry_close(struct provider_registry *r, const struct provider_
     if (m != NULL && m->created == learned->created) {
         m->served.dim = learned->served.dim > 0 ? learned->served.dim : m->served.dim;
         m->scores = learned->scores != SCORES_UNKNOWN ? learned->scores : m->scores;
+        m->cuts = learned->cuts != CUTS_UNKNOWN ? learned->cuts : m->cuts;
+        m->tokens_read = learned->tokens_read > m->tokens_read ? learned->tokens_read
+                                                               : m->tokens_read;
+        for (size_t i = 0; i < 2; i++) {
+            m->openings[i] = learned->openings[i] > m->openings[i] ? learned->openings[i]
+                                                                   : m->openings[i];
+        }
         m->thinks = m->thinks || learned->thinks;
         m->refused_members |= learned->refused_members;
     }

@@ -63,10 +63,10 @@ static bool is_own_embedder(const struct collection *c, struct slice name)
 /* Puts the collection's prefix before each text. A collection that names no embedder has its
  * prefixes for any. */
 static enum shoal_err add_prefix(const struct metered_texts *texts, struct arena *arena,
-                                 const struct slice **out)
+                                 struct embed_request *out)
 {
     const struct collection *c = texts->collection;
-    *out = texts->list;
+    out->texts = texts->list;
     if (c == NULL || texts->are_images ||
         (c->embedder[0] != '\0' && !is_own_embedder(c, texts->model))) {
         return SHOAL_OK;
@@ -86,7 +86,8 @@ static enum shoal_err add_prefix(const struct metered_texts *texts, struct arena
         list[i] = slice_make(
             text, slice_put(text, room, slice_put(text, room, 0, prefix), texts->list[i]));
     }
-    *out = list;
+    out->texts = list;
+    out->prefix_len = (uint32_t)prefix.len;
     return list == NULL ? SHOAL_ENOMEM : SHOAL_OK;
 }
 
@@ -120,10 +121,11 @@ enum shoal_err metered_embed(struct model_router *router, const struct query_con
         .is_stored = texts->use == TEXT_PASSAGE,
         .are_images = texts->are_images,
         .body = texts->body,
+        .long_texts = texts->long_texts,
     };
     struct limit_reservation guess;
     *out = (struct embed_result){ .tokens = 0 };
-    TRY(add_prefix(texts, ctx->arena, &request.texts));
+    TRY(add_prefix(texts, ctx->arena, &request));
     SCOPED(model_bill_close)
     struct model_bill bill = { .router = model_router_for(router, ctx, c),
                                .ctx = ctx,

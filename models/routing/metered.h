@@ -23,6 +23,7 @@ struct metered_texts {
     const struct slice *list;
     size_t len;
     struct slice body; /* as in struct embed_request; the list then only stands for its size */
+    enum long_texts long_texts;
 };
 
 /* As model_router_embed, and SHOAL_ELIMITED. Any view of the router will do: the collection decides

@@ -19,7 +19,9 @@ static enum shoal_err embed_at_worker(struct model_route *route, const struct em
                                         .texts_len = (uint32_t)r->len,
                                         .texts = r->texts,
                                         .flow = r->wait.flow,
-                                        .zones = route->zones };
+                                        .zones = route->zones,
+                                        .long_texts = r->long_texts,
+                                        .prefix_len = r->prefix_len };
     struct wire_embed_reply got;
     struct slice reply = { 0 };
     TRY(model_route__send(route, wire_encode_embed(&route->request, WIRE_EMBED, &meta, &request),
@@ -80,13 +82,15 @@ static enum shoal_err embed_verbatim(struct model_route *route, const struct emb
                        route->model.name, route->worker);
     }
     if (route->provider != NULL) {
-        const enum shoal_err rc = provider_embed_verbatim(route->provider, r->body, arena, out,
-                                                          why);
+        const enum shoal_err rc = provider_embed_verbatim(route->provider, r, arena, out, why);
         out->tokens += route->provider->tokens;
+        route->probe_tokens += route->provider->probe_tokens;
         return rc;
     }
     const struct inference_request request = { slice_from_str(route->name), .text = r->body,
-                                               .has_fallback = route->has_fallback };
+                                               .has_fallback = route->has_fallback,
+                                               .bounds.parts_max = r->long_texts ==
+                                                                   LONG_TEXTS_CUT };
     struct inference_reply got = { .len = 0 };
     struct rpc_call call = { &embed_verbatim_rpc, &request, &got, arena, .flow = r->wait.flow };
     TRY(model_route__call(route, &call, why));
@@ -100,10 +104,11 @@ static enum shoal_err embed_on(struct model_route *route, const struct embed_req
 {
     struct provider_call *call = route->provider;
     if (call != NULL) {
-        call->tokens = 0;
+        call->tokens = call->probe_tokens = 0;
         call->deadline_ns = route->deadline_ns;
         const enum shoal_err rc = provider_embed(call, r, arena, out, why);
         out->tokens += call->tokens;
+        route->probe_tokens += call->probe_tokens;
         TRY(rc);
     } else {
         TRY((r->are_images ? embed_images : embed_at_worker)(route, r, arena, out, why));

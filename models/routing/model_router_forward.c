@@ -29,8 +29,10 @@ static enum shoal_err forward_rank(struct model_router *router, struct rpc_call 
     const struct inference_request *r = call->request;
     struct inference_reply *out = call->reply;
     bool truncated[WIRE_TEXTS_MAX] = { false };
-    const struct rank_request request = { r->model, r->first,     r->texts,
-                                          r->len,   r->within_ms, .truncated = truncated };
+    const struct rank_request request = { r->model,           r->first,
+                                          r->texts,           r->len,
+                                          r->within_ms,       .truncated = truncated,
+                                          .bounds = r->bounds };
     struct rank_stats stats;
     float *scores = arena_array(call->arena, r->len, sizeof(*scores));
     TRY_ALLOC(out->floats = scores);
@@ -56,7 +58,10 @@ static enum shoal_err embed(void *router, struct rpc_call *call, struct errbuf *
                                            .len = are_images ? r->len : 1,
                                            .wait = wait_of(call),
                                            .are_images = are_images,
-                                           .body = r->text };
+                                           .body = r->text,
+                                           .long_texts = r->bounds.parts_max == 1
+                                                             ? LONG_TEXTS_CUT
+                                                             : LONG_TEXTS_IN_PARTS };
     struct embed_result got;
     TRY(model_router_embed(router, &request, call->arena, &got, why));
     *(struct inference_reply *)call->reply = (struct inference_reply){
@@ -102,9 +107,11 @@ const struct rpc embed_images_rpc = {
 const struct rpc embed_verbatim_rpc = {
     .name = "embed.verbatim",
     .request = JSON_TYPE(.size = sizeof(struct inference_request),
-                         JSON_MEMBERS({ ARGUMENT("model", model) },
-                                      { ARGUMENT("body", text), .required = true, .min = 1 },
-                                      { ARGUMENT("has_fallback", has_fallback) })),
+                         JSON_MEMBERS(
+                             { ARGUMENT("model", model) },
+                             { ARGUMENT("body", text), .required = true, .min = 1 },
+                             { ARGUMENT("parts_max", bounds.parts_max), .if_empty = JSON_LEFT_OUT },
+                             { ARGUMENT("has_fallback", has_fallback) })),
     .reply = JSON_TYPE(.size = sizeof(struct inference_reply),
                        JSON_MEMBERS({ JSON_FIELD("reply", struct inference_reply, json) },
                                     { TOKENS })),

@@ -64,6 +64,7 @@ static enum shoal_err rank_at_worker(struct model_route *route, const struct ran
         .len = r->len,
         .within_ms = r->within_ms,
         .has_fallback = route->has_fallback,
+        .bounds = r->bounds,
     };
     SCOPED(arena_release) struct arena arena = arena_make(WIRE_MESSAGE_MAX);
     struct inference_reply got = { .len = 0 };

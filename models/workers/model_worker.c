@@ -82,12 +82,16 @@ static enum shoal_err embed(struct model_worker *r, const struct frame *f, struc
     float *vectors = arena_array(arena, (size_t)msg.texts_len * dim, sizeof(*vectors));
     struct model_input *each = arena_array(arena, msg.texts_len, sizeof(*each));
     uint8_t *truncated = arena_alloc(arena, msg.texts_len + 1);
-    embedder_embed_fn *run = msg.flow == EMBED_FLOW_BACKGROUND ? embedder_embed_in_background
-                                                               : embedder_embed;
+    const struct embedder_texts texts = { .list = msg.texts,
+                                          .len = msg.texts_len,
+                                          .deadline_ns = deadline_ns,
+                                          .prefix_len = msg.prefix_len,
+                                          .truncates = msg.long_texts == LONG_TEXTS_CUT,
+                                          .is_background = msg.flow == EMBED_FLOW_BACKGROUND };
     const enum shoal_err rc = vectors == NULL || each == NULL || truncated == NULL
                                   ? SHOAL_ENOMEM
-                                  : run(handle.embedder, msg.texts, msg.texts_len, deadline_ns,
-                                        vectors, each, why);
+                                  : embedder_embed_texts(handle.embedder, &texts, vectors, each,
+                                                         why);
     model_cache_release(r->cache, &handle);
     TRY(rc);
     struct wire_embed_reply out = { .texts_len = msg.texts_len,

@@ -1,6 +1,7 @@
 #include "models/workers/model_worker_calls.h"
 
 #include "base/json/json_schema.h"
+#include "base/order.h"
 #include "slm/embedder.h"
 #include "slm/reader.h"
 
@@ -10,6 +11,8 @@
     JSON_TYPE(.size = sizeof(struct inference_request), JSON_MEMBERS(__VA_ARGS__))
 #define MODEL JSON_FIELD("model", struct inference_request, model), .if_empty = JSON_LEFT_OUT
 #define TEXT(key, member) JSON_FIELD(key, struct inference_request, member), .required = true
+#define BOUND(member) \
+    JSON_FIELD(#member, struct inference_request, bounds.member), .if_empty = JSON_LEFT_OUT
 #define TEXTS(key)                                                               \
     JSON_FIELD_LIST(key, struct inference_request, texts, len, json_slice_type), \
         .required = true, .max = WIRE_TEXTS_MAX
@@ -93,8 +96,11 @@ static enum shoal_err rank_texts(void *models, struct rpc_call *call, struct err
     TRY_ALLOC(out->truncated = arena_array(call->arena, r->len, sizeof(*out->truncated)));
     TRY(hold(models, MODEL_RERANKER, call, &model, why));
     const uint64_t now_ns = clock_mono_ns(((const struct worker_models *)models)->clock);
-    TRY(reranker_score(model.handle.reranker, r->first, r->texts, r->len,
-                       now_ns + (r->within_ms * NS_PER_MS), scores, each, why));
+    const struct text_pairs pairs = {
+        r->first, r->texts, r->len, min_u64(call->deadline_ns, now_ns + (r->within_ms * NS_PER_MS)),
+        r->bounds
+    };
+    TRY(reranker_score_pairs(model.handle.reranker, &pairs, scores, each, why));
     for (; out->len < r->len; out->len++) {
         note_input(out, out->len, each[out->len]);
     }
@@ -125,7 +131,8 @@ const struct rpc worker_rank_rpc = {
         { TEXT("question", first) }, { MODEL }, { TEXTS("texts") },
         { JSON_FIELD("within_ms", struct inference_request, within_ms), .required = true },
         { JSON_FIELD("has_fallback", struct inference_request, has_fallback),
-          .if_empty = JSON_LEFT_OUT }),
+          .if_empty = JSON_LEFT_OUT },
+        { BOUND(tokens_max) }, { BOUND(parts_max) }),
     .reply = REPLY_TYPE({ RESULTS("scores", floats, score_type) }, { TRUNCATED },
                         { NUMBER(tokens) }),
     .handler = rank_texts,

@@ -1,6 +1,6 @@
 #include "rag/ask/understand.h"
 
-#include "rag/embed_queries.h"
+#include "models/routing/metered.h"
 #include "text/words.h"
 
 #include <strings.h>
@@ -22,7 +22,7 @@ static enum shoal_err measure_likeness(void *arg, const struct slice *list, size
     };
     const float baseline = fingerprint_baseline(texts.collection->fingerprint);
     struct embed_result got;
-    TRY(embed_queries(call->run->models, call->run->ctx, &texts, &got, call->why));
+    TRY(metered_embed(call->run->models, call->run->ctx, &texts, &got, call->why));
     for (size_t i = 0; i < len; i++) {
         cosines[i] = 0;
         for (size_t k = 0; k < got.dim; k++) {

@@ -2,7 +2,7 @@
 
 #include "base/json/json_read.h"
 #include "base/utf8.h"
-#include "rag/embed_queries.h"
+#include "models/routing/metered.h"
 #include "rag/ingest/documents_head.h"
 #include "rag/ingest/documents_reuse.h"
 #include "rag/ingest/documents_split.h"
@@ -171,15 +171,18 @@ static enum shoal_err embed_some(struct documents_batch *b, struct embedding_run
                                  struct embed_result *got, struct errbuf *why)
 {
     struct slice list[EMBED_BATCH_BACKGROUND];
-    struct metered_texts texts = {
-        .collection = b->collection, .use = TEXT_PASSAGE, .model = b->embedder, .list = list
-    };
+    struct metered_texts texts = { .collection = b->collection,
+                                   .use = TEXT_PASSAGE,
+                                   .model = b->embedder,
+                                   .list = list,
+                                   .long_texts = run->next->is_last_try
+                                                     ? LONG_TEXTS_IN_PARTS
+                                                     : LONG_TEXTS_MAY_BE_REFUSED };
     for (const struct chunk_part *p = run->next; p != NULL && texts.len < run->len_max;
          p = p->next) {
         struct buf text;
         buf_init(&text, EMBED_TEXT_MAX);
-        (void)(p->is_bare ? buf_append_slice(&text, p->chunk.text)
-                          : chunk_put_embedded(&p->chunk, p->document->title, &text));
+        (void)chunk_put_embedded(&p->chunk, p->document->title, &text);
         const enum shoal_err rc = buf_keep(&text, b->ctx->arena, &list[texts.len++]);
         run->len = texts.len;
         if (rc != SHOAL_OK) {
@@ -203,7 +206,7 @@ static enum shoal_err take_vectors(struct documents_batch *b, struct embedding_r
                        b->dim, got->dim);
     }
     for (size_t i = 0; rc == SHOAL_OK && i < run->len; i++, run->next = run->next->next) {
-        run->sum.is_truncated |= run->next->is_bare || embed_result_is_truncated(got, i);
+        run->sum.is_truncated |= embed_result_is_truncated(got, i);
         rc = take_vector(b, run->next, got->vectors + i * got->dim, &run->sum);
     }
     run->len_max = 2 * run->len_max < run->limit ? 2 * run->len_max : run->limit;
@@ -255,7 +258,7 @@ static enum shoal_err embed_new(struct documents_batch *b, const struct served_m
         rc = embed_some(b, &run, &got, why);
         if (rc == SHOAL_OK) {
             rc = take_vectors(b, &run, &got, why);
-        } else if (embed_is_refusal(rc) && model->provider[0] != '\0') {
+        } else if (model_is_refusal(rc) && model->provider[0] != '\0') {
             rc = meet_refusal(b, &run, rc, why);
         }
     }

@@ -25,11 +25,9 @@ static enum shoal_err halve(struct documents_batch *b, struct chunk_part *c)
     struct chunk_part *second = arena_array(b->ctx->arena, 1, sizeof(*second));
     TRY_ALLOC(second);
     TRY(chunk_halve(&c->chunk, b->ctx->arena, halves));
-    *second = (struct chunk_part){ .chunk = halves[1],
-                                   .document = c->document,
-                                   .whole = c->whole,
-                                   .is_bare = c->is_bare,
-                                   .next = c->next };
+    *second = (struct chunk_part){
+        .chunk = halves[1], .document = c->document, .whole = c->whole, .next = c->next
+    };
     c->chunk = halves[0];
     c->is_settled = false;
     c->next = second;
@@ -38,19 +36,17 @@ static enum shoal_err halve(struct documents_batch *b, struct chunk_part *c)
 
 enum shoal_err documents_shrink(struct documents_batch *b, struct chunk_part *part)
 {
-    struct text_chunk *chunk = &part->chunk;
+    const struct text_chunk *chunk = &part->chunk;
     const size_t span = chunk->end - chunk->begin;
     const size_t own = span < chunk->text.len ? span : chunk->text.len;
-    const size_t around = chunk->text.len - own +
-                          (part->is_bare ? 0 : part->document->title.len + chunk->heading.len);
+    const size_t around = chunk->text.len - own + part->document->title.len + chunk->heading.len;
     if (own >= CHUNK_HALVE_BYTES_MIN && around <= 3 * own) {
         return halve(b, part);
     }
-    if (around == 0) {
+    if (part->is_last_try) {
         return SHOAL_EINVAL;
     }
-    chunk->text = slice_make(chunk->text.data + chunk->text.len - own, own);
-    part->is_bare = true;
+    part->is_last_try = true;
     return SHOAL_OK;
 }
 

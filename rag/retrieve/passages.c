@@ -4,10 +4,10 @@
 #include "base/scan.h"
 #include "base/utf8.h"
 #include "limit/budget.h"
+#include "models/routing/metered.h"
 #include "query/own.h"
 #include "query/own_id.h"
 #include "rag/calibration.h"
-#include "rag/embed_queries.h"
 #include "rag/parts.h"
 #include "rag/retrieve/keywords.h"
 #include "rag/retrieve/passage_metadata.h"
@@ -194,7 +194,7 @@ static enum shoal_err embed(struct gateway *g, const struct collection *c,
         .collection = c, .use = TEXT_QUERY, .list = &text, .len = 1
     };
     struct embed_result got;
-    const enum shoal_err rc = embed_queries(gateway_model_router(g), ctx, &texts, &got, why);
+    const enum shoal_err rc = metered_embed(gateway_model_router(g), ctx, &texts, &got, why);
     *vector = got.vectors;
     *truncated = embed_result_is_truncated(&got, 0);
     if (rc != SHOAL_OK) {

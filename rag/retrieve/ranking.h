@@ -83,9 +83,8 @@ static inline float ranking_probability(float logit)
 #define RANKING_TEXTS_MAX 100
 
 /* How likely each text answers the question, 0..1, as far as the reranking model can tell; 0 for an
- * empty text and for those that there was no time for. Of a long text, the sentences are read that
- * have most of the question's words. *truncated (may be NULL) grows by the texts that were not read
- * whole. SHOAL_EUNAVAILABLE: there is no such model; SHOAL_ETIMEOUT, SHOAL_EIO, SHOAL_ENOMEM. */
+ * empty text. *truncated (may be NULL) grows by the texts that were not read whole.
+ * SHOAL_EUNAVAILABLE: there is no such model; SHOAL_ETIMEOUT, SHOAL_EIO, SHOAL_ENOMEM. */
 SHOAL_MUST_CHECK enum shoal_err ranking_read(struct model_router *models,
                                              const struct query_context *ctx, struct slice question,
                                              const struct slice *texts, size_t len, float *likely,

@@ -3,12 +3,9 @@
 #include "rag/calibration.h"
 #include "rag/retrieve/english.h"
 #include "rag/retrieve/ranking.h"
-#include "text/overlap.h"
 
 #include <assert.h>
 #include <string.h>
-
-#define READ_BYTES 400 /* of a text that is no passage */
 
 /* Half of the time that is left, so that what was read by then can still be answered. */
 static uint32_t half_left_ms(const struct query_context *ctx)
@@ -92,32 +89,14 @@ enum shoal_err ranking_locate(struct model_router *models, const struct query_co
                : err_set(why, SHOAL_EUNAVAILABLE, "no reranker knows the language");
 }
 
-static enum shoal_err put_windows(const struct query_context *ctx, struct slice question,
-                                  const struct slice *texts, size_t len, struct slice *windows)
-{
-    struct overlap_text all[RANKING_TEXTS_MAX] = { 0 };
-    float overlap[RANKING_TEXTS_MAX];
-    const struct overlap_question *asked = NULL;
-    for (size_t i = 0; i < len; i++) {
-        all[i] = (struct overlap_text){ .parts = { texts[i] } };
-    }
-    enum shoal_err rc = overlap_measure(question, all, len, ctx->arena, overlap, &asked);
-    for (size_t i = 0; i < len && rc == SHOAL_OK; i++) {
-        rc = overlap_window(asked, texts[i], READ_BYTES, ctx->arena, &windows[i]);
-    }
-    return rc;
-}
-
 enum shoal_err ranking_read(struct model_router *models, const struct query_context *ctx,
                             struct slice question, const struct slice *texts, size_t len,
                             float *likely, uint64_t *truncated, struct errbuf *why)
 {
-    struct slice windows[RANKING_TEXTS_MAX];
     bool is_cut[RANKING_TEXTS_MAX] = { false };
     assert(len <= RANKING_TEXTS_MAX);
-    TRY(put_windows(ctx, question, texts, len, windows));
     struct rank_request request = { .question = question,
-                                    .texts = windows,
+                                    .texts = texts,
                                     .len = len,
                                     .within_ms = half_left_ms(ctx),
                                     .truncated = is_cut };
@@ -125,9 +104,15 @@ enum shoal_err ranking_read(struct model_router *models, const struct query_cont
     (void)choose_model(models, english_is(question), &request.model); /* Else the default tries. */
     TRY(metered_rank(models, ctx, &request, likely, &stats, why));
     for (size_t i = 0; i < len; i++) {
-        likely[i] = isnan(likely[i]) || texts[i].len == 0 ? 0 : ranking_probability(likely[i]);
+        if (isnan(likely[i])) {
+            return err_set(why, SHOAL_ETIMEOUT,
+                           "the reranker has read %zu of %zu texts in time; rerank fewer, or raise "
+                           "the timeout",
+                           i, len);
+        }
+        likely[i] = texts[i].len == 0 ? 0 : ranking_probability(likely[i]);
         if (truncated != NULL) {
-            *truncated += is_cut[i] || (texts[i].len > READ_BYTES && windows[i].len < texts[i].len);
+            *truncated += is_cut[i];
         }
     }
     return SHOAL_OK;

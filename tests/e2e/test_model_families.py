@@ -1,5 +1,5 @@
-"""Each family computes what its publisher's library does, with the prefixes that it wants, and says
-what it has cut. The models are made up (hub.py). The expected numbers are those of transformers
+"""Each family computes what its publisher's library does, with the prefixes that it wants, and
+reads long texts. The models are made up (hub.py). The expected numbers are those of transformers
 5.27 in float32 for the same weights and tokens; bench/publishers.py compares real models."""
 
 import json
@@ -125,9 +125,9 @@ def test_a_roberta_embedder_has_its_marks_pooling_and_dense_layer(server):
 @pytest.mark.parametrize("model, expected", [("bert-ranker", 0.419), ("gguf-bert", 0.419),
                                              ("xlm-ranker", -1.094)])
 def test_a_reranker_reads_a_pair_as_it_was_trained(server, model, expected):
-    (fits, long), _ = rerank(server, model, SECOND, SECOND * 3)
+    (fits, long), tokens = rerank(server, model, SECOND, SECOND * 3)
     assert logit(fits) == pytest.approx(expected, abs=0.02)
-    assert "truncated" not in fits and long["truncated"]
+    assert "truncated" not in fits | long and tokens > 3 * rerank(server, model, SECOND)[1]
 
 
 def test_a_language_model_reranks_by_its_template(server):
@@ -190,38 +190,51 @@ def test_a_collection_puts_prefixes_before_its_texts(server, model, given, query
     assert found["points"][0]["score"] == pytest.approx(cosine, abs=1e-4)
 
 
-# --- cuts -----------------------------------------------------------------------------------------
+# --- long texts -----------------------------------------------------------------------------------
 
 LONG = "abc " * 20  # "prompted" reads 32 tokens, and each letter is one.
 
 
-def test_embeddings_say_which_texts_were_cut(server):
-    data = embed(server, "prompted", "a" * 30, "a" * 31)["data"]
-    assert [e.get("truncated") for e in data] == [None, True]
-    body = {"model": "prompted", "input": ["a", LONG]}
-    assert server.ok("POST", "/api/embed", body)["truncated"] == 1
+def test_a_long_text_is_embedded_in_parts_unless_a_client_asks_otherwise(server):
+    texts = ["a" * 30, "b" * 30, "a" * 30 + " " + "b" * 30]
+    reply = embed(server, "prompted", *texts)
+    first, second, both = (e["embedding"] for e in reply["data"])
+    mean = [a + b for a, b in zip(first, second)]
+    assert both == pytest.approx([x / math.hypot(*mean) for x in mean], abs=1e-3)
+    assert "truncated" not in str(reply) and reply["usage"]["total_tokens"] == 4 * 32
+    body = {"model": "prompted", "input": texts[::2]}
+    assert server.ok("POST", "/api/embed", body)["embeddings"][1] == pytest.approx(both, abs=1e-3)
+    cut = server.ok("POST", "/api/embed", {**body, "truncate": True})
+    assert cut["truncated"] == 1 and cut["embeddings"][1] == pytest.approx(first, abs=1e-3)
     status, refusal = server.call("POST", "/api/embed", {**body, "truncate": False})
     assert status == 400 and "input[1]" in str(refusal)
 
 
-def test_texts_in_place_of_vectors_say_that_they_were_cut(server):
+def test_texts_in_place_of_vectors_are_read_to_their_ends(server):
     server.ok("PUT", "/collections/own", {"vectors": {"size": 64, "distance": "Cosine"}})
-    points = [{"id": i, "vector": {"text": words, "model": "prompted"}}
-              for i, words in enumerate(["a", LONG, LONG])]
-    assert server.call("PUT", "/collections/own/points", {"points": points})[1]["truncated"] == 2
-    _, short = server.call("PUT", "/collections/own/points", {"points": points[:1]})
-    assert "truncated" not in short
+    texts = [{"text": LONG + end * 30, "model": "prompted"} for end in "xy"]
+    points = [{"id": i, "vector": text} for i, text in enumerate(texts)]
+    status, reply = server.call("PUT", "/collections/own/points?wait=true", {"points": points})
+    assert status == 200 and "truncated" not in reply
+    for i, text in enumerate(texts):
+        best, other = server.ok("POST", "/collections/own/points/query", {"query": text})["points"]
+        assert best["id"] == i and best["score"] > other["score"] + 1e-4
 
 
-def test_reranked_points_say_that_they_were_cut(server):
+def test_reranked_points_are_read_whole(server):
     server.ok("PUT", "/collections/ranked", {"vectors": {"size": 1, "distance": "Dot"}})
-    points = [{"id": i, "vector": [1], "payload": {"text": words}}
-              for i, words in enumerate(["a", LONG * 2, "It is short. " * 40])]
+    texts = ["a", LONG * 2, "It is short. " * 40]
+    points = [{"id": i, "vector": [1], "payload": {"text": t}} for i, t in enumerate(texts)]
     server.ok("PUT", "/collections/ranked/points?wait=true", {"points": points})
     query = {"query": [1], "rerank": {"question": "q", "field": "text"}}
-    assert server.call("POST", "/collections/ranked/points/query", query)[1]["truncated"] == 2
-    batch = {"searches": [query, query]}
-    assert server.call("POST", "/collections/ranked/points/query/batch", batch)[1]["truncated"] == 4
+    reply = server.call("POST", "/collections/ranked/points/query", query)[1]
+    body = {"query": "q", "documents": texts}
+    results = server.ok("POST", "/v1/rerank", body)["results"]
+    whole = {r["index"]: r["relevance_score"] for r in results}
+    assert {p["id"]: p["score"] for p in reply["result"]["points"]} == pytest.approx(whole)
+    assert "truncated" not in reply
+    for bound in ({"max_tokens_per_doc": 5}, {"max_chunks_per_doc": 1}):
+        assert server.ok("POST", "/v2/rerank", body | bound)["truncated"] == 2
 
 
 def test_all_of_a_long_chunk_is_in_its_vector(server):
@@ -243,15 +256,11 @@ def test_all_of_a_long_chunk_is_in_its_vector(server):
     assert point["vector"] == pytest.approx([x / length for x in mean], abs=1e-3)
 
 
-def test_what_cannot_be_split_is_told(server, tmp_path):
-    def shoal(*words):
-        return subprocess.run([BIN / "shoal", "--url", f"http://{server.http}", *words], text=True,
-                              capture_output=True, check=True)
-
-    server.ok("PUT", "/v1/collections/cut", {"embedder": "prompted"})
-    (tmp_path / "a.md").write_text(f"# {LONG}\n\nShort.")
-    assert "a.md: the embedder has cut 1 of" in shoal("ingest", "cut", tmp_path / "a.md").stderr
-    assert "has cut it" in shoal("search", "cut", LONG).stderr
-    assert not shoal("search", "cut", "short").stderr
-    notes = server.ok("POST", "/v1/collections/cut/ask", {"question": LONG})["notes"]
-    assert any("too long for the embedder" in note for note in notes)
+def test_a_long_heading_and_a_long_question_are_not_cut(server):
+    server.ok("PUT", "/v1/collections/long", {"embedder": "prompted"})
+    documents = [{"id": end, "text": f"# {LONG}\n\n{end * 20}"} for end in "xy"]
+    assert "truncated" not in str(server.ok("PUT", "/v1/collections/long/documents",
+                                            {"documents": documents}))
+    first, second = stored_points(server, "long")
+    assert first["vector"] != pytest.approx(second["vector"], abs=1e-3)
+    assert "truncated" not in server.ok("POST", "/v1/collections/long/search", {"text": LONG})

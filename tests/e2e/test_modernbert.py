@@ -102,10 +102,11 @@ def test_accents_are_composed_if_the_tokenizer_asks_for_it(server):
 
 @pytest.mark.parametrize("model", [*VECTORS, "gemma"])
 def test_a_huge_word_is_cut_at_the_listed_context(server, store, model):
-    reply = embed(server, model, "a" * 100_000 + "\u0301\u0323" * 5000)
+    body = {"model": model, "input": "a" * 100_000 + "\u0301\u0323" * 5000, "truncate": True}
+    reply = server.ok("POST", "/api/embed", body)
     listed = {m["name"]: m for m in json.loads((store.dir / "models.json").read_text())}
-    assert reply["data"][0]["truncated"]
-    assert reply["usage"]["total_tokens"] == listed[model]["context"] == 2048
+    assert reply["truncated"] == 1
+    assert reply["prompt_eval_count"] == listed[model]["context"] == 2048
 
 
 def test_it_is_quantized_and_distilled_but_not_pruned(store):

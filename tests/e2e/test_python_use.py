@@ -279,18 +279,6 @@ def test_originals_are_kept_and_an_empty_folder_is_synced_on_demand(shoal, tmp_p
 # --- the first download ---
 
 
-def test_what_the_embedder_cuts_gets_a_warning(shoal, tmp_path):
-    long = "abc " * 20  # The tiny embedder reads 30 letters.
-    (tmp_path / "a.md").write_text(f"# {long}\n\nShort.")
-    with shoal.open("cut") as db:
-        with pytest.warns(UserWarning, match="a.md: the embedder has cut 1 of"):
-            db.ingest(tmp_path / "a.md")
-        with pytest.warns(UserWarning, match="b: the embedder has cut 1 of"):
-            db.add("a" * 31, ids=["b"])
-        with pytest.warns(UserWarning, match="query is too long"):
-            db.search(long)
-
-
 def test_a_wrong_option_of_the_models_is_named(shoal, monkeypatch):
     for value, said in (("many", "SHOALD_MODEL_CONTEXT"), ("7", "model-context: at least 256")):
         monkeypatch.setenv("SHOALD_MODEL_CONTEXT", value)

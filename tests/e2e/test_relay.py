@@ -270,7 +270,7 @@ def test_a_chunk_that_is_refused_is_split_and_stops_no_other_document(gateway, p
     words = " ".join((*lines, "The rake leans on the wall.", LADDER)).split()
     assert set(words) <= set(" ".join(provider.embedded).split())
     found = gateway.ok("POST", f"/v1/collections/{name}/search", {"text": "ladder shed " * 50})
-    assert found["truncated"] and found["passages"][0]["document"] == "short"
+    assert "truncated" not in found and found["passages"][0]["document"] == "short"
 
 
 def test_a_text_that_is_blocked_or_has_no_vector_stops_no_other_document(server):

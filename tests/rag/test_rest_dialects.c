@@ -338,8 +338,8 @@ static void test_documents_come_back_in_the_order_of_their_scores(void **state)
         "'model':'ranker','place':'g','results':[{'index':3,'relevance_score':1.0,'document':"
         "{'t':'d','u':'e'}},{'index':1,",
         "{'index':2,'relevance_score':0.5,'document':{'text':'c'},'truncated':true}],'usage':"
-        "{'total_tokens':60},'truncated':2,'ignored':'max_tokens_per_doc'}");
-    TOLD(f, "'question':'q'", "'texts':['a','b','c','e\\nd']");
+        "{'total_tokens':60},'truncated':2}");
+    TOLD(f, "'question':'q'", "'texts':['a','b','c','e\\nd']", "'tokens_max':9");
     /* That was more than the budget has. */
     assert_status(ask(f, "POST /v2/rerank", json("{'query':'q','documents':['a']}")), 429);
 }

@@ -181,19 +181,62 @@ static void test_vectors_agree_with_the_reference(void **state)
     buf_release(&all);
 }
 
-static void test_long_text_is_cut_and_said_so(void **state)
+enum { WORD = 6, FITS = 254 }; /* "river " is one token; the model's marks take two of 256 */
+
+static struct slice put_words(char *text, size_t at, const char *word, size_t len)
+{
+    for (size_t i = at; i < at + len; i++) {
+        memcpy(text + i * WORD, word, WORD);
+    }
+    return slice_make(text + at * WORD, len * WORD);
+}
+
+static void test_a_long_text_gets_the_mean_of_its_parts(void **state)
 {
     (void)state;
-    enum { WORD = 6, FITS = 254 }; /* "river " is one token; the model's marks take two of 256 */
-    char text[1000 * WORD];
-    for (size_t i = 0; i < 1000; i++) {
-        memcpy(text + i * WORD, "river ", WORD);
-    }
-    struct slice texts[] = { slice_make(text, sizeof(text)), slice_make(text, FITS * WORD),
-                             slice_make(text, 10 * WORD) };
+    char text[400 * WORD];
+    const struct slice texts[] = { put_words(text, 0, "river ", 200),
+                                   slice_make(text, sizeof(text)),
+                                   put_words(text, 200, "money ", 200) };
     struct model_input each[3];
     float v[3 * DIM];
+    float mean[DIM];
     assert_int_equal(embedder_embed(shared, texts, 3, test_deadline_ns(), v, each, NULL), SHOAL_OK);
+    assert_false(each[1].truncated);
+    assert_int_equal(each[1].tokens, 404);
+    for (size_t i = 0; i < DIM; i++) {
+        mean[i] = v[i] + v[2 * DIM + i];
+    }
+    assert_true(embedder_normalize(mean, mean, DIM));
+    assert_true(dot(mean, v + DIM) > 0.9999 && dot(mean, v + DIM) < 1.0001);
+    assert_true(dot(v, v + DIM) < 0.9);
+}
+
+static void test_each_part_repeats_the_prefix(void **state)
+{
+    (void)state;
+    char text[401 * WORD];
+    float v[2 * DIM];
+    struct model_input each[2];
+    (void)put_words(text, 0, "query ", 1);
+    (void)put_words(text, 1, "river ", 400);
+    const struct slice list[] = { slice_make(text, sizeof(text)), slice_make(text, 201 * WORD) };
+    const struct embedder_texts texts = { list, 2, test_deadline_ns(), .prefix_len = WORD };
+    assert_int_equal(embedder_embed_texts(shared, &texts, v, each, NULL), SHOAL_OK);
+    assert_int_equal(each[0].tokens, 2 * each[1].tokens);
+    assert_true(dot(v, v + DIM) > 0.9999);
+}
+
+static void test_long_text_is_cut_on_request_and_said_so(void **state)
+{
+    (void)state;
+    char text[1000 * WORD];
+    const struct slice list[] = { put_words(text, 0, "river ", 1000), slice_make(text, FITS * WORD),
+                                  slice_make(text, 10 * WORD) };
+    const struct embedder_texts texts = { list, 3, test_deadline_ns(), .truncates = true };
+    struct model_input each[3];
+    float v[3 * DIM];
+    assert_int_equal(embedder_embed_texts(shared, &texts, v, each, NULL), SHOAL_OK);
     assert_true(each[0].truncated);
     assert_int_equal(each[0].tokens, 256);
     assert_false(each[1].truncated);
@@ -431,7 +474,9 @@ int main(void)
         cmocka_unit_test(test_vectors_have_unit_length_and_similar_texts_are_near),
         cmocka_unit_test(test_alone_is_repeatable_and_batched_is_the_same),
         cmocka_unit_test(test_vectors_agree_with_the_reference),
-        cmocka_unit_test(test_long_text_is_cut_and_said_so),
+        cmocka_unit_test(test_a_long_text_gets_the_mean_of_its_parts),
+        cmocka_unit_test(test_each_part_repeats_the_prefix),
+        cmocka_unit_test(test_long_text_is_cut_on_request_and_said_so),
         cmocka_unit_test(test_bytes_that_are_no_text_are_embedded_all_the_same),
         cmocka_unit_test(test_limits_are_held),
         cmocka_unit_test(test_passed_deadline_leaves_nothing_behind),

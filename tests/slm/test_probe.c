@@ -96,18 +96,22 @@ static void test_without_the_answer_no_line_is_likely(void **state)
     assert_true(locate(question, SLICE_LIT("Der Leuchtturm ist rot und weiß.")).lines[0] < -1);
 }
 
-static void test_only_whole_lines_that_fit_are_scored(void **state)
+static void test_lines_beyond_the_context_are_scored(void **state)
 {
     (void)state;
     static const char line[] = "Das Meer ist weit, und der Wind ist kalt.\n";
-    static char text[200 * (sizeof(line) - 1) + 1];
-    for (size_t at = 0; at + 1 < sizeof(text); at += sizeof(line) - 1) {
-        memcpy(text + at, line, sizeof(line) - 1);
+    static const char fact[] = "Der Leuchtturm wurde 1904 gebaut.";
+    static char text[60 * (sizeof(line) - 1) + sizeof(fact)];
+    for (size_t i = 0; i < 60; i++) {
+        memcpy(text + i * (sizeof(line) - 1), line, sizeof(line) - 1);
     }
-    struct answer_location found = locate("Wie ist der Wind?", slice_from_str(text));
-    assert_in_range(found.lines_len, 30, 60);
-    assert_in_range(found.tokens, 490, 512);
-    assert_in_range(locate(text, slice_from_str(text)).lines_len, 20, found.lines_len - 1);
+    memcpy(text + sizeof(text) - sizeof(fact), fact, sizeof(fact));
+    struct answer_location found = locate("Wann wurde der Leuchtturm gebaut?",
+                                          slice_from_str(text));
+    assert_int_equal(found.lines_len, 61);
+    assert_int_equal(likeliest(&found), 60);
+    assert_true(found.tokens > 512);
+    assert_true(locate(text, slice_from_str(fact)).tokens > 512);
 
     memset(text, '\n', sizeof(text) - 1);
     found = locate("Wie ist der Wind?", slice_from_str(text));
@@ -154,7 +158,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_the_line_with_the_answer_is_the_likeliest),
         cmocka_unit_test(test_without_the_answer_no_line_is_likely),
-        cmocka_unit_test(test_only_whole_lines_that_fit_are_scored),
+        cmocka_unit_test(test_lines_beyond_the_context_are_scored),
         cmocka_unit_test(test_what_cannot_be_done_is_refused),
         cmocka_unit_test(test_each_failed_allocation_is_reported),
     };

@@ -116,7 +116,7 @@ static void test_each_text_has_its_own_score(void **state)
 static void test_long_and_strange_texts_are_read(void **state)
 {
     (void)state;
-    static char text[20000];
+    static char text[4000];
     const struct slice question = SLICE_LIT("Who built the lighthouse?");
     static const char fact[] = "The lighthouse was built by Anna Berg. ";
     float scores[3];
@@ -130,6 +130,59 @@ static void test_long_and_strange_texts_are_read(void **state)
     score(question, texts, 3, scores);
     assert_true(scores[0] > scores[1] && scores[0] > scores[2]);
     score(texts[0], texts, 1, scores); /* a question that fills the context by itself */
+}
+
+/* Writes 600 tokens that say nothing, and then the ending so many times. */
+static struct slice put_long(char *text, size_t room, const char *ending, size_t times)
+{
+    size_t len = 0;
+    for (size_t i = 0; i < 120; i++) {
+        len = slice_put(text, room, len, SLICE_LIT("The sea is wide. "));
+    }
+    for (size_t i = 0; i < times; i++) {
+        len = slice_put(text, room, len, slice_from_str(ending));
+    }
+    return slice_make(text, len);
+}
+
+static void test_the_end_of_a_long_text_or_question_counts(void **state)
+{
+    (void)state;
+    char room[2][5000];
+    const struct slice texts[] = {
+        put_long(room[0], sizeof(room[0]), "The lighthouse was built by Anna Berg.", 1),
+        put_long(room[1], sizeof(room[1]), "Who built the lighthouse? ", 100),
+    };
+    struct text_pairs pairs = { SLICE_LIT("Who built the lighthouse?"), texts, 1,
+                                .deadline_ns = test_deadline_ns() };
+    struct model_input each;
+    float scores[2];
+    assert_int_equal(reranker_score_pairs(shared, &pairs, scores, &each, NULL), SHOAL_OK);
+    assert_true(!each.truncated && each.tokens > 600);
+    const struct text_bounds bounds[] = { { .tokens_max = 50 }, { .parts_max = 1 } };
+    for (size_t i = 0; i < 2; i++) {
+        pairs.bounds = bounds[i];
+        assert_int_equal(reranker_score_pairs(shared, &pairs, &scores[1], &each, NULL), SHOAL_OK);
+        assert_true(scores[1] < scores[0] - 3);
+        assert_true(each.truncated && each.tokens <= (i == 0 ? 60 : 512));
+    }
+    const struct slice answer = SLICE_LIT("The lighthouse was built by Anna Berg.");
+    score(texts[1], &answer, 1, &scores[0]);
+    score(put_long(room[1], sizeof(room[1]), "When is the train? ", 100), &answer, 1, &scores[1]);
+    assert_true(fabsf(scores[0] - scores[1]) > 0.01f); /* The model is lost in such questions. */
+}
+
+static void test_a_question_beyond_the_limit_is_refused(void **state)
+{
+    (void)state;
+    static char marks[RERANKER_QUESTION_TOKENS_MAX + 1];
+    struct errbuf why = { 0 };
+    float found = 0;
+    memset(marks, '?', sizeof(marks));
+    assert_int_equal(reranker_score(shared, slice_make(marks, sizeof(marks)), &SLICE_LIT("a"), 1,
+                                    test_deadline_ns(), &found, NULL, &why),
+                     SHOAL_EINVAL);
+    assert_non_null(strstr(why.text, "the question has 16385 tokens"));
 }
 
 static void test_texts_that_are_too_late_have_no_score(void **state)
@@ -220,6 +273,8 @@ int main(void)
         cmocka_unit_test(test_scores_agree_with_the_reference),
         cmocka_unit_test(test_each_text_has_its_own_score),
         cmocka_unit_test(test_long_and_strange_texts_are_read),
+        cmocka_unit_test(test_the_end_of_a_long_text_or_question_counts),
+        cmocka_unit_test(test_a_question_beyond_the_limit_is_refused),
         cmocka_unit_test(test_texts_that_are_too_late_have_no_score),
         cmocka_unit_test(test_what_is_no_reranker_is_refused),
         cmocka_unit_test(test_callers_take_turns),

@@ -117,31 +117,6 @@ static void test_nothing_overlaps_with_nothing(void **state)
     arena_release(&arena);
 }
 
-static void test_a_window_is_around_what_is_asked_for(void **state)
-{
-    (void)state;
-    static const char text[] = "What is said of the sea is true. What is said of the wind is true. "
-                               "The licence is Apache. What is said of the clock is true.";
-    const struct overlap_text texts[] = { { .parts = { SLICE_LIT("What is the time?") } },
-                                          { .parts = { SLICE_LIT("What is in the box?") } },
-                                          { .parts = { SLICE_LIT("This is what the baker is.") } },
-                                          { .parts = { SLICE_LIT(text) } } };
-    const struct overlap_question *asked = NULL;
-    struct arena arena;
-    struct slice window;
-    float found[4];
-    arena_init(&arena, 1u << 20);
-    assert_int_equal(
-        overlap_measure(SLICE_LIT("What is the licence?"), texts, 4, &arena, found, &asked),
-        SHOAL_OK);
-    assert_int_equal(overlap_window(asked, SLICE_LIT(text), 30, &arena, &window), SHOAL_OK);
-    assert_true(slice_is(window, "The licence is Apache."));
-    assert_int_equal(overlap_window(asked, SLICE_LIT(text), sizeof(text), &arena, &window),
-                     SHOAL_OK);
-    assert_int_equal(window.len, strlen(text));
-    arena_release(&arena);
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -151,7 +126,6 @@ int main(void)
         cmocka_unit_test(test_marks_and_case_make_no_difference),
         cmocka_unit_test(test_texts_without_blanks_are_compared),
         cmocka_unit_test(test_nothing_overlaps_with_nothing),
-        cmocka_unit_test(test_a_window_is_around_what_is_asked_for),
     };
     return cmocka_run_group_tests_name("overlap", tests, NULL, NULL);
 }

@@ -59,6 +59,10 @@ static const struct json_key request_keys[] = {
       .description = "How many results are returned; all by default, and with 0." },
     { JSON_BY("rank_fields", take_fields), .type = &openai_texts_type,
       .description = "Up to 16 members of an object that are read; `text` by default." },
+    { JSON_FIELD_OPT("max_tokens_per_doc", struct cohere_request, base.bounds.tokens_max),
+      .max = UINT32_MAX, .description = "Only so many of a document's first tokens are read." },
+    { JSON_FIELD_OPT("max_chunks_per_doc", struct cohere_request, base.bounds.parts_max),
+      .max = UINT32_MAX, .description = "Only so many of a long document's first parts are read." },
     { JSON_FIELD_OPT("return_documents", struct cohere_request, returns_documents),
       .description = "With `true`, each result has its `document`." },
 };
@@ -148,7 +152,7 @@ static const struct json_key reply_keys[] = {
       .description = "The documents, the best first." },
     { JSON_FIELD_BY("usage", usage_type), .description = "The usage that was charged." },
     { JSON_FIELD("truncated", struct cohere_reply, base.truncated), .if_empty = JSON_LEFT_OUT,
-      .description = "How many documents were too long to be read whole." },
+      .description = "How many documents were not read whole." },
     { JSON_FIELD("ignored", struct cohere_reply, ignored), .if_empty = JSON_LEFT_OUT,
       .description = "The first argument that had no effect." },
 };

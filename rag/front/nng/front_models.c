@@ -94,7 +94,9 @@ static enum shoal_err embed(const struct front_nng_parts *parts, const struct fr
     const struct embed_request request = { .model = msg.model,
                                            .texts = msg.texts,
                                            .len = msg.texts_len,
-                                           .wait = { deadline_ns, msg.flow } };
+                                           .wait = { deadline_ns, msg.flow },
+                                           .long_texts = (enum long_texts)msg.long_texts,
+                                           .prefix_len = msg.prefix_len };
     struct embed_result result;
     struct forwarding forwarding;
     struct model_router *own = forwarding_begin(&forwarding, parts, zone_set_parse(msg.zones));

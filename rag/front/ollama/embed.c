@@ -30,6 +30,7 @@ static enum shoal_err take_truncate(struct json_reader *r, struct json_value v, 
     if (!json_bool(v, &truncates)) {
         return json_wrong(r, v, "true or false");
     }
+    ((struct embeddings_request *)out)->truncates = truncates;
     ((struct embeddings_request *)out)->refuses_cuts = !truncates;
     return SHOAL_OK;
 }
@@ -46,7 +47,8 @@ static const struct json_key embed_keys[] = {
           "A worker accepts only its model's dimension, or 0; a provider may shorten vectors." },
     { JSON_BY("options", take_options), .type = &options_type },
     { JSON_BY("truncate", take_truncate), .type = &json_bool_type,
-      .description = "With `false`, a text that is too long is refused instead of truncated." },
+      .description = "A text that is too long loses its end with `true`, and is refused with "
+                     "`false`. By default it is read in parts." },
     { .name = "input", .required = true },
 };
 

@@ -25,7 +25,7 @@
 /* The vectors have model->dim floats each. */
 static enum shoal_err embed_batch(struct call *call, const struct served_model *model,
                                   const struct slice *list, size_t len, bool are_images,
-                                  struct embed_result *got)
+                                  enum long_texts long_texts, struct embed_result *got)
 {
     const struct metered_texts texts = { .collection = call->collection,
                                          .use = call->operation->flags & OPERATION_READS
@@ -34,7 +34,8 @@ static enum shoal_err embed_batch(struct call *call, const struct served_model *
                                          .are_images = are_images,
                                          .model = slice_from_str(model->name),
                                          .list = list,
-                                         .len = len };
+                                         .len = len,
+                                         .long_texts = long_texts };
     const enum shoal_err rc = metered_embed(gateway_model_router(call->gateway), &call->ctx, &texts,
                                             got, &call->why);
     return rc != SHOAL_OK || got->dim == model->dim
@@ -45,6 +46,11 @@ static enum shoal_err embed_batch(struct call *call, const struct served_model *
 }
 
 /* --- for the client, by a provider's own rules ------------------------------------------------ */
+
+static enum long_texts long_texts_of(const struct embeddings_request *request)
+{
+    return request->truncates || request->refuses_cuts ? LONG_TEXTS_CUT : LONG_TEXTS_IN_PARTS;
+}
 
 /* The targets of an alias are all one model, so each call may go to any of them. */
 static struct slice name_to_ask(struct call *call, const struct embeddings_request *request,
@@ -60,7 +66,9 @@ static enum shoal_err send_body(struct call *call, const struct embeddings_reque
                                 struct buf *text, struct embeddings_reply *out,
                                 struct json_value *reply)
 {
-    struct metered_texts texts = { .model = name_to_ask(call, request, out), .len = 1 };
+    struct metered_texts texts = { .model = name_to_ask(call, request, out),
+                                   .len = 1,
+                                   .long_texts = long_texts_of(request) };
     struct embed_result got = { .tokens = 0 };
     texts.list = &texts.body;
     TRY(buf_keep(text, call->arena, &texts.body));
@@ -197,7 +205,8 @@ enum shoal_err embeddings_create(struct call *call, const struct embeddings_requ
     for (size_t at = 0; at < out->len; at += CREATE_BATCH_LEN) {
         const size_t len = out->len - at < CREATE_BATCH_LEN ? out->len - at : CREATE_BATCH_LEN;
         struct embed_result got;
-        const enum shoal_err rc = embed_batch(call, &asked, request->inputs + at, len, false, &got);
+        const enum shoal_err rc = embed_batch(call, &asked, request->inputs + at, len, false,
+                                              long_texts_of(request), &got);
         out->tokens += got.tokens;
         out->cost = call->ctx.used->money;
         TRY(rc);
@@ -277,7 +286,8 @@ static enum shoal_err fill_batch(struct call *call, const struct text_vector **l
         TRY(find_embedder(call, t, &model)); /* Their spaces may differ. */
         texts[len++] = t->text;
     }
-    const enum shoal_err rc = embed_batch(call, &model, texts, len, (*list)->is_image, &got);
+    const enum shoal_err rc = embed_batch(call, &model, texts, len, (*list)->is_image,
+                                          LONG_TEXTS_IN_PARTS, &got);
     if (rc != SHOAL_OK) {
         return (*list)->is_image && rc == SHOAL_EINVAL
                    ? err_prefix(&call->why, rc, "%s embeds texts, but not these images", model.name)

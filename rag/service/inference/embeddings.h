@@ -17,7 +17,8 @@ struct embeddings_request {
     size_t inputs_len;    /* 1..EMBEDDINGS_INPUTS_MAX */
     uint64_t dimensions;  /* 0: the model's own */
     bool as_base64;       /* It is passed on to each embedding, for whoever encodes the reply. */
-    bool refuses_cuts;    /* A text that is longer than the model reads fails the request. */
+    bool truncates;       /* A text that is longer than the model reads is not read in parts. */
+    bool refuses_cuts;    /* Such a text fails the request. */
     struct slice ignored; /* an argument without effect, which the reply names; no data: none */
     /* A body in OpenAI's API that has more than texts, a model and an encoding, or NULL. A provider
      * gets it as it is. */

@@ -35,6 +35,7 @@ static enum shoal_err rank_batch(struct call *call, const struct rerank_texts_re
         .within_ms = CALL_TIMEOUT_S_MAX * 1000U,
         .is_paid = true,
         .truncated = truncated,
+        .bounds = r->bounds,
     };
     TRY(metered_rank(models_router(call), &call->ctx, &batch, logits, &stats, &call->why));
     if (asks_alias) {

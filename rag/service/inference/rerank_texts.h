@@ -6,6 +6,7 @@
 #define SHOAL_RAG_SERVICE_INFERENCE_RERANK_TEXTS_H
 
 #include "rag/service/inference/models.h"
+#include "slm/reranker.h"
 
 /* Cohere advises against more texts than this in one request. */
 #define RERANK_TEXTS_MAX 1000
@@ -16,6 +17,7 @@ struct rerank_texts_request {
     const struct slice *texts;
     size_t len;     /* up to RERANK_TEXTS_MAX */
     uint32_t limit; /* 0: all of them */
+    struct text_bounds bounds;
 };
 
 struct ranked_text {

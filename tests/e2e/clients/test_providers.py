@@ -231,7 +231,8 @@ def test_ollama_that_starts_late_and_gets_its_models_later(tmp_path):
             assert len(server.ok("POST", "/v1/embeddings", body)["data"][0]["embedding"]) == 8
             body = {"model": "first", "input": ["Hello", "The harbour opens. " * 100, "Bye"]}
             items = server.ok("POST", "/v1/embeddings", body)["data"]
-            assert [item.get("truncated", False) for item in items] == [False, True, False]
+            assert len(items) == 3 and not any("truncated" in item for item in items)
+            assert server.ok("POST", "/api/embed", {**body, "truncate": True})["truncated"] == 1
             found = check_provider(ollama.url)
             assert working(found) >= GENERATES | {"embeddings"}, found
             assert found["chat"]["setting"] == "generator=second:latest"
