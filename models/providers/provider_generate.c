@@ -6,6 +6,9 @@
 #include "models/providers/provider_stream.h"
 #include "models/providers/provider_turn.h"
 
+/* Models reason about a greeting in a few hundred tokens. */
+#define GREETING_TOKENS_MAX 1024
+
 /* The request's JSON stands in for the prompt, as it does when the budget reserves tokens. */
 static void count_tokens(const struct provider_stream *s, size_t request_bytes)
 {
@@ -16,6 +19,12 @@ static void count_tokens(const struct provider_stream *s, size_t request_bytes)
                                                         : provider__estimate_tokens(prompt_bytes);
     s->stats->generated_tokens = s->told_generated_tokens > 0 ? s->told_generated_tokens : estimate;
     s->call->tokens += s->stats->prompt_tokens;
+}
+
+/* Returns the model's note on how its text begins for such a request. */
+static enum provider_opening *opening_of(struct provider_model *m, const struct provider_terms *t)
+{
+    return &m->openings[t->shows_thoughts || t->effort.len > 0];
 }
 
 /* Notes in the model what a request that has succeeded went without. A model that thinks although
@@ -32,6 +41,36 @@ static void learn(const struct provider_stream *s, const struct provider_printin
     }
     model->refused_members |= p->left_out | (s->has_thought ? p->added & MEMBER_NO_EFFORT : 0);
     model->thinks = model->thinks || (s->has_thought && !s->terms.is_clients);
+    if (s->filter.has_lone_mark && s->filter.rules.watches_answer) {
+        *opening_of(model, &s->terms) = OPENING_THOUGHTS;
+    }
+}
+
+static bool quotes_mark(const struct generator_request *r)
+{
+    for (size_t i = 0; i < r->messages_len; i++) {
+        if (thought_filter_finds_mark(r->messages[i].content)) {
+            return true;
+        }
+    }
+    return thought_filter_finds_mark(r->prompt);
+}
+
+/* A client gets a raw completion as it is, and also marks that its own prompt speaks of. */
+static void begin_filter(struct provider_stream *s)
+{
+    const struct generator_request *r = s->request;
+    const bool is_own = !s->terms.is_clients;
+    const bool is_chat = s->terms.body.len == 0 && r->messages_len > 0;
+    const bool is_quoted = quotes_mark(r);
+    const struct thought_rules rules = {
+        .presumes_thoughts = is_chat && *opening_of(s->call->model, &s->terms) != OPENING_PLAIN,
+        .expects_json = r->format != OUTPUT_TEXT,
+        .trims = is_own,
+        .watches_answer = is_own && !is_quoted,
+    };
+    s->is_filtered = is_own || rules.presumes_thoughts || (is_chat && !is_quoted);
+    thought_filter_init(&s->filter, rules, EVENT_BYTES_MAX);
 }
 
 /* Sends the request until it has no member of ours that the provider refuses. */
@@ -121,10 +160,12 @@ static enum shoal_err generate(struct provider_call *call, const struct generato
     buf_init(&s.held, EVENT_BYTES_MAX);
     buf_init(&s.reasoning, TURN_DELTAS_BYTES_MAX);
     buf_init(&s.signature, SIGNATURE_BYTES_MAX);
+    begin_filter(&s);
     const enum shoal_err rc = send_request(&s, &printing, &x, &failure);
     if (x.status == 200) { /* Otherwise a refusal may only have quoted the client's own text. */
         learn(&s, &printing);
     }
+    thought_filter_release(&s.filter);
     buf_release(&s.reasoning);
     buf_release(&s.signature);
     buf_release(&s.held);
@@ -161,6 +202,42 @@ static bool refuses_a_greeting(struct provider_call *call)
     return rc == SHOAL_EINVAL;
 }
 
+/* --- how a model's text begins ---------------------------------------------------------------- */
+
+static bool take_any_piece(void *, struct slice)
+{
+    return true;
+}
+
+/* Has the model answer a greeting, and notes whether a closing mark has come alone. If the greeting
+ * is refused, nothing is known, and the caller's request presumes reasoning. */
+static enum shoal_err learn_opening(struct provider_call *call, const struct provider_terms *asked,
+                                    const struct generate_listener *caller, struct errbuf *why)
+{
+    const struct chat_message hello = { .role = SLICE_LIT("user"),
+                                        .content = SLICE_LIT("Reply with the word OK.") };
+    const struct provider_terms terms = { .tokens_max = GREETING_TOKENS_MAX,
+                                          .shows_thoughts = asked->shows_thoughts,
+                                          .effort = asked->effort };
+    const struct generator_request request = {
+        .messages = &hello, .messages_len = 1, .max_tokens = GREETING_TOKENS_MAX, .terms = &terms
+    };
+    const struct generate_listener listener = { take_any_piece, caller->is_gone,
+                                                .arg = caller->arg };
+    struct generate_stats stats = { .prompt_tokens = 0 };
+    struct provider_model model = *call->model;
+    struct provider_call probe = *call;
+    struct errbuf failure = { .code = SHOAL_OK };
+    probe.model = &model;
+    const enum shoal_err rc = generate(&probe, &request, &listener, &stats, &failure);
+    call->probe_tokens += stats.prompt_tokens + stats.generated_tokens;
+    if (rc == SHOAL_OK && strcmp(stats.finish, "canceled") != 0) {
+        const bool is_plain = *opening_of(&model, &terms) == OPENING_UNKNOWN;
+        *opening_of(call->model, &terms) = is_plain ? OPENING_PLAIN : OPENING_THOUGHTS;
+    }
+    return rc == SHOAL_OK || model_is_refusal(rc) ? SHOAL_OK : err_repeat(why, rc, &failure);
+}
+
 /* Some providers answer 400 also to a dead key or an empty account. A greeting tells that from a
  * bad request, which no other model is asked with. */
 enum shoal_err provider_generate(struct provider_call *call,
@@ -168,6 +245,11 @@ enum shoal_err provider_generate(struct provider_call *call,
                                  const struct generate_listener *listener,
                                  struct generate_stats *stats, struct errbuf *why)
 {
+    const struct provider_terms terms = provider_terms_of(request);
+    if (terms.body.len == 0 && request->messages_len > 0 &&
+        *opening_of(call->model, &terms) == OPENING_UNKNOWN) {
+        TRY(learn_opening(call, &terms, listener, why));
+    }
     const enum shoal_err rc = generate(call, request, listener, stats, why);
     return rc == SHOAL_EINVAL && call->is_tried_once && refuses_a_greeting(call)
                ? err_prefix(why, SHOAL_EUNAVAILABLE, "every request is refused")

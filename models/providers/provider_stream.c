@@ -2,10 +2,10 @@
 
 #include "base/json/json_members.h"
 #include "base/scope.h"
+#include "base/utf8.h"
 #include "models/providers/provider_responses.h"
 #include "models/providers/provider_turn.h"
 
-#include <ctype.h>
 #include <inttypes.h>
 #include <stdio.h>
 
@@ -131,57 +131,24 @@ static enum shoal_err take_each(struct provider_stream *s, const struct buf *arr
     return SHOAL_OK;
 }
 
-/* --- thoughts --------------------------------------------------------------------------------- */
-
-/* Takes the thoughts off a text that begins with them between <think> and </think>. Servers that
- * do not know a model's template send them so. */
-
-static const char opening[] = "<think>";
-static const char closing[] = "</think>";
-
-/* Takes the thoughts, and white space before the text, off the beginning of the next piece. Returns
- * what stands before the rest of it: earlier bytes that looked like a tag, but were none. */
-static struct slice thought_filter_take(struct thought_filter *filter, struct slice *piece)
-{
-    for (; piece->len > 0 && filter->place != THOUGHTS_PASSED; piece->data++, piece->len--) {
-        const char c = piece->data[0];
-        if (filter->place == THOUGHTS_UNDER_WAY) {
-            filter->matched = c == closing[filter->matched] ? filter->matched + 1 : c == '<';
-            if (closing[filter->matched] == '\0') {
-                filter->place = THOUGHTS_ENDED;
-                filter->matched = 0;
-            }
-        } else if (filter->place == THOUGHTS_AHEAD && c == opening[filter->matched]) {
-            if (opening[++filter->matched] == '\0') {
-                *filter = (struct thought_filter){ .place = THOUGHTS_UNDER_WAY,
-                                                   .has_thoughts = true };
-            }
-        } else if (filter->matched > 0 || !isspace((unsigned char)c)) {
-            filter->place = THOUGHTS_PASSED;
-            return slice_make(opening, filter->matched);
-        }
-    }
-    return SLICE_LIT("");
-}
-
 /* --- choices ---------------------------------------------------------------------------------- */
 
 /* What one chunk adds to one answer. */
 struct choice_delta {
     struct json_value members;
-    struct slice held; /* stands before the text (thought_filter_take) */
     struct slice text;
     struct slice thought;
 };
 
-/* Mistral sends a list of parts, of which one at most is text. */
+/* Mistral sends a list of parts, of which one at most is text. Others are reasoning. */
 static struct slice text_of(struct json_value delta)
 {
     struct json_value v;
     struct slice text = json_string_or(delta, "text", "");
     if (json_get(delta, "content", &v) && !json_string(v, &text)) {
         for (struct json_iter it = json_iter(v); text.len == 0 && json_next(&it, NULL, &v);) {
-            text = json_string_or(v, "text", "");
+            const bool is_text = slice_is(json_string_or(v, "type", "text"), "text");
+            text = is_text ? json_string_or(v, "text", "") : text;
         }
     }
     return text.len > 0 ? text : json_string_or(delta, "refusal", "");
@@ -189,7 +156,7 @@ static struct slice text_of(struct json_value delta)
 
 static struct choice_delta count_choice(struct provider_stream *s, struct json_value choice)
 {
-    struct choice_delta d = { .members = choice, .held = SLICE_LIT("") };
+    struct choice_delta d = { .members = choice };
     if (!json_get(choice, "delta", &d.members)) {
         (void)json_get(choice, "message", &d.members);
     }
@@ -198,11 +165,8 @@ static struct choice_delta count_choice(struct provider_stream *s, struct json_v
     d.thought = d.thought.len > 0 ? d.thought : json_string_or(d.members, "reasoning", "");
     s->bytes += d.text.len + d.thought.len;
     s->chunks += d.text.len + d.thought.len > 0;
-    if (!s->terms.is_clients) {
-        d.held = thought_filter_take(&s->filter, &d.text);
-    }
-    s->text_chunks += d.text.len > 0;
-    s->has_thought = s->has_thought || d.thought.len > 0 || s->filter.has_thoughts;
+    s->text_chunks += d.text.len > 0 && !s->is_filtered;
+    s->has_thought = s->has_thought || d.thought.len > 0;
     return d;
 }
 
@@ -250,11 +214,58 @@ static enum shoal_err hand_on_text(struct provider_stream *s, struct slice text)
                                        : go_on_if(s, s->listener->piece(s->listener->arg, text));
 }
 
+static enum shoal_err hand_on_thought(struct provider_stream *s, struct slice text)
+{
+    return text.len > 0 && s->terms.shows_thoughts && !s->is_left
+               ? hand_on_extra(s, GENERATE_THOUGHT, text)
+               : SHOAL_OK;
+}
+
+/* Leaves only the answer in the delta's text. A server that sends reasoning apart has a parser for
+ * it. Text that was handed on cannot be called back, so its answer fails. */
+static enum shoal_err filter_thoughts(struct provider_stream *s, struct choice_delta *d,
+                                      struct errbuf *why)
+{
+    struct thought_filter *f = &s->filter;
+    f->rules.presumes_thoughts = f->rules.presumes_thoughts && d->thought.len == 0;
+    const enum shoal_err rc = thought_filter_take(f, d->text);
+    TRY(rc == SHOAL_ETOOBIG
+            ? provider__broken(s->call->provider, "an answer of more than 8 MiB", why)
+            : rc);
+    d->text = buf_slice(&f->text);
+    s->text_chunks += d->text.len > 0;
+    s->has_thought = s->has_thought || f->has_thoughts;
+    return f->has_leaked && !s->is_left
+               ? provider__broken(s->call->provider,
+                                  "reasoning as if it were the answer, which Shoal holds back "
+                                  "from now on",
+                                  why)
+               : SHOAL_OK;
+}
+
+/* Hands on what the filter still holds. A text that has waited has not met its bound yet. */
+static enum shoal_err end_thoughts(struct provider_stream *s)
+{
+    const bool is_whole = s->calls_len == 0 && s->held.len == 0 &&
+                          (s->stats->finish[0] == '\0' || strcmp(s->stats->finish, "stop") == 0);
+    const bool has_waited = s->filter.place == THOUGHTS_PRESUMED;
+    TRY(thought_filter_end(&s->filter, is_whole));
+    struct slice text = buf_slice(&s->filter.text);
+    const uint64_t bound = provider_terms_tokens_wanted(s->request) - PROVIDER_THOUGHT_TOKENS;
+    if (has_waited && text.len > 0 && !s->terms.is_clients && s->chunks > bound) {
+        text.len = utf8_cut(text, text.len * bound / s->chunks);
+        note_finish(s, SLICE_LIT("length"));
+    }
+    TRY(hand_on_thought(s, buf_slice(&s->filter.thought)));
+    return hand_on_text(s, text);
+}
+
 static enum shoal_err take_choice(struct provider_stream *s, struct json_value choice,
                                   struct errbuf *why)
 {
     struct json_value v;
-    const struct choice_delta d = count_choice(s, choice);
+    struct choice_delta d = count_choice(s, choice);
+    TRY(s->is_filtered ? filter_thoughts(s, &d, why) : SHOAL_OK);
     if (s->is_left) {
         return SHOAL_OK;
     }
@@ -262,14 +273,12 @@ static enum shoal_err take_choice(struct provider_stream *s, struct json_value c
         s->chunks--;
         return leave(s, "length");
     }
-    if (d.thought.len > 0 && s->terms.shows_thoughts) {
-        TRY(hand_on_extra(s, GENERATE_THOUGHT, d.thought));
-    }
+    TRY(hand_on_thought(s, d.thought));
+    TRY(hand_on_thought(s, buf_slice(&s->filter.thought)));
     if (s->request->wants_logprobs && s->listener->logprobs != NULL &&
         json_get(choice, "logprobs", &v)) {
         TRY(go_on_if(s, provider__hand_on_logprobs(s->listener, s->request->top_logprobs, v)));
     }
-    TRY(hand_on_text(s, d.held));
     TRY(hand_on_text(s, d.text));
     if (s->request->tools.len > 0) {
         provider_turn_add(&s->reasoning, d.members);
@@ -511,6 +520,9 @@ enum shoal_err provider_stream_end(struct provider_stream *s, struct errbuf *why
 {
     TRY(s->is_whole_reply ? take_chunk(s, buf_slice(&s->line), why)
                           : provider_stream_take(s, SLICE_LIT("\n\n"), why));
+    if (!s->is_left && s->is_filtered && (s->stats->finish[0] != '\0' || s->is_done)) {
+        TRY(end_thoughts(s));
+    }
     if (!s->is_left && s->terms.body.len == 0 && s->held.len > 0) {
         (void)buf_append_char(&s->held, ']');
         TRY(take_each(s, &s->held, take_call, why));

@@ -7,6 +7,7 @@
 #define SHOAL_MODELS_PROVIDERS_PROVIDER_STREAM_H
 
 #include "models/providers/provider_private.h"
+#include "models/providers/thought_filter.h"
 
 #define EVENT_BYTES_MAX (8U << 20)
 #define CALL_ID_MAX 127
@@ -19,15 +20,6 @@ struct incoming_call {
     char id[CALL_ID_MAX + 1];
     char name[CHAT_TOOL_NAME_MAX + 1];
     bool is_announced;
-};
-
-enum thought_place { THOUGHTS_AHEAD, THOUGHTS_UNDER_WAY, THOUGHTS_ENDED, THOUGHTS_PASSED };
-
-/* It begins as zeros. */
-struct thought_filter {
-    enum thought_place place;
-    size_t matched; /* bytes of the next tag that have come */
-    bool has_thoughts;
 };
 
 struct provider_stream {
@@ -50,6 +42,7 @@ struct provider_stream {
      * calls that wait for the end. */
     struct buf held;
     bool has_word;
+    bool is_filtered; /* Otherwise the client gets the text as it is. */
     struct thought_filter filter;
     bool has_thought;
     uint64_t chunks;      /* that have carried something generated */

@@ -262,6 +262,7 @@ static enum shoal_err attempt_generate(struct model_route *route, void *arg, str
     const struct generate_stats so_far = { .generated_tokens = s->pieces - s->extras };
     model_meter_answer(&route->meter, s->has_ended ? s->stats : &so_far);
     count_usage(s, route);
+    route->probe_tokens = route->provider == NULL ? 0 : route->provider->probe_tokens;
     route->is_abandoned = s->is_canceled && !route->has_begun;
     route->written_tokens = rc == SHOAL_OK && s->has_ended ? s->stats->generated_tokens : 0;
     route->is_last = s->is_canceled || s->said.failed != SHOAL_OK;

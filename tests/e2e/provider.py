@@ -11,6 +11,8 @@ import zlib
 
 DIM = 96
 MODELS = ("big-chat", "word-embed", "word-rerank")
+# Shoal asks each language model this once, to see how its text begins. Plans and notes omit it.
+GREETING = [{"role": "user", "content": "Reply with the word OK."}]
 
 
 def words_of(text):
@@ -91,6 +93,10 @@ class Handler(http.server.BaseHTTPRequestHandler):
         provider = self.server.provider
         data = self.rfile.read(int(self.headers.get("Content-Length", 0)))
         body = json.loads(data) if data else None
+        if (body or {}).get("messages") == GREETING:
+            provider.greetings.append(body)
+            provider.greet(body)(self)
+            return
         provider.requests.append((self.path, body))
         provider.keys.add(self.headers.get("Authorization"))
         planned = provider.planned.get(self.path)
@@ -105,6 +111,7 @@ class Provider:
         self.weights = "first"
         self.tells_usage = True
         self.requests = []
+        self.greetings = []
         self.keys = set()
         self.planned = {}
         self.connections = []
@@ -164,6 +171,9 @@ class Provider:
         if model not in self.models or not path.endswith(kind):
             return whole(404, {"error": {"message": f"no {model} at {path}"}})
         return getattr(self, kind)(body)
+
+    def greet(self, body):
+        return stream(chunk(content="OK"), chunk("stop"), b"data: [DONE]\n\n")
 
     def usage(self, **tokens):
         return {"usage": tokens} if self.tells_usage else {}
