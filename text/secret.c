@@ -5,8 +5,9 @@
 
 #include <ctype.h>
 
-#define KEY_LINE_MIN 40  /* Armour wraps its base64 at 64 characters or more. */
-#define KEY_HEAD_MAX 256 /* Headers may stand between the armour and the base64. */
+#define KEY_LINE_MIN 40   /* Armour wraps its base64 at 64 characters or more. */
+#define KEY_HEAD_MAX 256  /* Headers may stand between the armour and the base64. */
+#define HEAD_LINES_MAX 10 /* A title may stand above the names of the columns. */
 #define PASSWORD_MIN 6
 #define TOKEN_MIN 16
 #define TOKEN_MAX 1024
@@ -226,17 +227,28 @@ static bool are_settings_with_credential(struct slice text)
     return false;
 }
 
+static bool is_row_with_credential(struct slice names, struct slice cells, char separator)
+{
+    bool has_one = false;
+    while (names.len > 0 && cells.len > 0) {
+        const struct slice name = line_strip(line_take(&names, separator), "\" ");
+        has_one |= is_credential(name, line_strip(line_take(&cells, separator), "\" "));
+    }
+    return has_one && cells.len == 0;
+}
+
 /* Browsers, password managers and clouds export their credentials as CSV. */
 static bool is_table_of_credentials(struct slice text)
 {
-    struct text_lines l = lines_of(text);
-    const struct slice head = lines_next(&l) ? l.line : text;
-    const bool is_head = has_any(head, ",") && span(head, ",_-. \"") == head.len &&
-                         head.len <= TOKEN_MAX;
-    while (is_head && lines_next(&l)) {
-        for (struct slice names = head, cells = l.line; names.len > 0 && cells.len > 0;) {
-            const struct slice name = line_strip(line_take(&names, ','), "\" ");
-            if (is_credential(name, line_strip(line_take(&cells, ','), "\" "))) {
+    struct text_lines heads = lines_of(text);
+    for (size_t i = 0; i < HEAD_LINES_MAX && lines_next(&heads); i++) {
+        const struct slice head = heads.line;
+        const size_t at = span_to(head, ",;\t");
+        if (at + 1 >= head.len || head.len > TOKEN_MAX || span(head, ",;\t_-. \"") < head.len) {
+            continue;
+        }
+        for (struct text_lines rows = heads; lines_next(&rows);) {
+            if (is_row_with_credential(head, rows.line, head.data[at])) {
                 return true;
             }
         }
@@ -292,7 +304,7 @@ const char *secret_in_bytes(struct slice bytes)
         if (c > 0 && c < '\t') {
             return NULL; /* It is no text. */
         }
-        room[len] = (char)c;
+        room[len] = (char)(c == '\r' ? '\n' : c);
         len += c != 0 && (len > 0 || c < 0x80);
     }
     const struct slice text = line_trim(slice_make(room, len));

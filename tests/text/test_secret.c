@@ -32,6 +32,7 @@ static void test_settings_keys_and_exports_with_a_credential_are_secrets(void **
         "database:\n  url: postgres://ann:madeup1@db/shop\n",
         "<settings>\n<server>\n<id>a</id>\n<password>madeup1</password>\n</server>\n</settings>\n",
         "name,url,username,password\nshop,shop.example,ann,madeup1\n",
+        "Our accounts\r\rname;password;note\rann;madeup1;\r",
     };
     for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++) {
         if (secret_in_bytes(slice_from_str(texts[i])) == NULL) {
@@ -57,6 +58,7 @@ static void test_manuals_templates_and_programs_are_none(void **state)
         "user = load(name)\npassword = password1\ncheck(user, password)\n",
         "9f86d081884c7d659a2feaa0c55ad015a3bf4f1b\n",
         "name,pass\nAnn,yes\n",
+        "from keys import (\n    AppKey,\n    Ed25519Ph2Key3Of4Size,\n)\n",
         "PK\3\4 password=madeup1",
     };
     for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++) {
