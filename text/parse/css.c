@@ -234,7 +234,8 @@ static void read_block(const struct rule_reader *r, struct slice selectors, stru
         return;
     }
     struct slice declarations = block; /* since the last rule */
-    while (block.len > 0) {
+    const bool has_rules = selectors.len == 0 || memchr(block.data, '{', block.len) != NULL;
+    while (has_rules && block.len > 0) {
         const size_t end = css__find(block, ";{");
         const struct slice prelude = line_trim(slice_make(block.data, end));
         const bool opens = end < block.len && block.data[end] == '{';
