@@ -3,11 +3,13 @@
  * other. */
 #include "base/scan.h"
 #include "extract/kind.h"
+#include "extract/letter.h"
 #include "extract/markup/paragraph.h"
 #include "text/styled.h"
 
 #include <ctype.h>
 #include <stdio.h>
+#include <utf8proc.h>
 
 #define COLUMNS_MAX 64
 #define LEVELS 6
@@ -76,7 +78,15 @@ static size_t append_link(struct slice text, struct buf *out)
 
 static bool is_word_char(struct slice text, size_t at)
 {
-    return at < text.len && (isalnum((unsigned char)text.data[at]) || (text.data[at] & 0x80) != 0);
+    if (at >= text.len || (text.data[at] & 0x80) == 0) {
+        return at < text.len && isalnum((unsigned char)text.data[at]);
+    }
+    while (at > 0 && (text.data[at] & 0xC0) == 0x80) {
+        at--;
+    }
+    const utf8proc_category_t category = utf8proc_category(
+        (utf8proc_int32_t)letter__take(&(struct slice){ text.data + at, text.len - at }));
+    return category <= UTF8PROC_CATEGORY_NO; /* letters, marks and numbers */
 }
 
 /* Bytes of a text between two signs, "*bold*" or "``code``"; 0 when there is none. A single sign

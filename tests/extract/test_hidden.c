@@ -128,6 +128,10 @@ static const struct {
       true },
     { "a.rtf", "{\\rtf1 It costs {\\strike 80} 60 euros.{\\v secret}\\par}", true },
     { "a.tex", "\\begin{document}It costs \\sout{\\textbf{80}} 60 euros.\\end{document}", false },
+    { "b.adoc",
+      "It costs [line-through]#80#\xC2\xA0"
+      "60 euros.",
+      false },
     { "a.adoc", "It costs [.line-through]#80# 60 euros.", false },
 };
 
