@@ -13,6 +13,7 @@
 #define LINE_DISTANCE_MAX 1.5f
 #define HEAD_ROWS_MAX 8
 #define DESCRIPTION_ROWS_MAX 8
+#define BETWEEN_ROWS_MAX 3 /* of one piece, between a head and its first numbers */
 #define TITLES_MAX 4 /* rows in a row that have only a stub */
 
 /* The blanks of a justified line may be wide, but all are equally wide. */
@@ -189,6 +190,25 @@ static bool has_next_item(const struct pdf_row *rows, size_t len, const struct p
            count_covered(row, model) == 0;
 }
 
+/* Tells whether `head` has names, and no stub, over the numbers of `body`. */
+static bool is_head_of(const struct pdf_row *head, const struct pdf_row *body)
+{
+    return head->len > 1 && !has_numbers(head) && has_numbers(body) && body->len >= head->len &&
+           head->pieces->x0 > body->pieces->x1 && count_covered(body, head) == 0;
+}
+
+/* A head is narrower than its table, and often smaller. So a line under it, such as a unit or the
+ * name of a group, is compared with the first row of numbers. Returns that row, or else `model`. */
+static const struct pdf_row *find_body(const struct pdf_row *rows, size_t len,
+                                       const struct pdf_row *model)
+{
+    const struct pdf_row *row = rows;
+    while (row + 1 < rows + len && row < rows + BETWEEN_ROWS_MAX && row->len == 1) {
+        row++;
+    }
+    return is_head_of(model, row) ? row : model;
+}
+
 /* Returns the row behind a table that has the row `model`, and reaches to `end` at least. */
 static size_t grow_down(const struct pdf_row *rows, size_t len, const struct pdf_row *model,
                         size_t end)
@@ -218,7 +238,7 @@ static size_t grow_down(const struct pdf_row *rows, size_t len, const struct pdf
             end = i + 1;
             titles = 0;
             gap = 0;
-        } else if (is_text(row, model)) {
+        } else if (is_text(row, find_body(row, len - i, model))) {
             break;
         } else if (end == i && ends_cell(row, model)) {
             end = i + 1;
@@ -253,6 +273,28 @@ static bool has_names(const struct pdf_row *row, const struct pdf_row *model, st
            row->pieces->x1 - row->pieces->x0 < 0.5f * (table.x1 - table.x0);
 }
 
+/* Returns the row of the head that such lines part from the numbers at `begin`, or `begin`. */
+static size_t find_parted_head(const struct pdf_row *rows, size_t begin, size_t end)
+{
+    const struct pdf_row *body = &rows[begin];
+    while (body + 1 < rows + end && body->len == 1) {
+        body++;
+    }
+    for (size_t i = begin; i > 0 && begin - i <= BETWEEN_ROWS_MAX; i--) {
+        const struct pdf_row *row = &rows[i - 1];
+        if (has_table(row) || distance(row, row + 1) > ROW_DISTANCE_MAX) {
+            break;
+        }
+        if (row->len > 1) {
+            return i < begin && is_head_of(row, body) ? i - 1 : begin;
+        }
+        if (is_text(row, body) || table_row__is_caption(row)) {
+            break;
+        }
+    }
+    return begin;
+}
+
 static size_t grow_up(const struct pdf_row *rows, size_t begin, size_t end,
                       const struct pdf_rules *rules)
 {
@@ -261,7 +303,7 @@ static size_t grow_up(const struct pdf_row *rows, size_t begin, size_t end,
     for (size_t i = begin; i < end; i++) {
         model = rows[i].len > model->len ? &rows[i] : model;
     }
-    for (; begin > 0; begin--) {
+    for (begin = find_parted_head(rows, begin, end); begin > 0; begin--) {
         const struct pdf_row *row = &rows[begin - 1];
         const bool is_wrapped = ((begin > 1 && distance(row - 1, row) < LINE_DISTANCE_MAX &&
                                   has_names(row - 1, model, table)) ||

@@ -1,4 +1,5 @@
 #include "extract/letter.h"
+#include "extract/pdf/pdf_text.h"
 #include "extract/pdf/table/draft.h"
 #include "text/parse/table_head.h"
 
@@ -15,6 +16,18 @@
 static bool has_stub(const struct table_line *line)
 {
     return line->phrases->first == 0;
+}
+
+static bool is_label(const struct table_phrase *p)
+{
+    return p != NULL && letter__last(p->piece.text) == ':';
+}
+
+/* Tells whether a line, not the first, has only a stub and stands clear of the one above. */
+static bool is_group_title(const struct table_draft *d, size_t index)
+{
+    const struct table_line *line = &d->lines[index];
+    return line->len == 1 && has_stub(line) && line->y - line[-1].y > 0.85f * d->lines->size;
 }
 
 /* "(1) (2) (3)" under the names. */
@@ -227,7 +240,7 @@ static size_t find_ruled_end(const struct table_draft *d)
     while (continues_head(d, end, next_rule(d, end))) {
         end = next_rule(d, end);
     }
-    return end;
+    return end - (end > 1 && is_group_title(d, end - 1) && is_label(d->lines[end - 1].phrases));
 }
 
 static size_t find_unruled_end(struct table_draft *d)
@@ -250,9 +263,8 @@ static size_t find_unruled_end(struct table_draft *d)
             }
             was_named = was_named || is_named;
         }
-        while (end > 1 && lines[end - 1].len == 1 && has_stub(&lines[end - 1]) &&
-               lines[end - 1].y - lines[end - 2].y > 0.85f * lines->size) {
-            end--; /* It is the title of a group. */
+        while (end > 1 && is_group_title(d, end - 1)) {
+            end--;
         }
         if (end <= UNRULED_LINES_MAX && end < d->lines_len) {
             return end;
@@ -277,11 +289,6 @@ static size_t count_bytes(const struct table_draft *d, size_t begin, size_t end,
         bytes += p == NULL ? 0 : p->piece.text.len;
     }
     return bytes;
-}
-
-static bool is_label(const struct table_phrase *p)
-{
-    return p != NULL && letter__last(p->piece.text) == ':';
 }
 
 /* Do the first lines have a label with its value, in a column that is mostly labels? */
@@ -480,6 +487,12 @@ static void spread_line(const struct table_draft *d, size_t index)
 {
     struct table_line *line = &d->lines[index];
     const bool is_last = index + 1 == d->head_len;
+    /* A remark below the rules of the names, such as a unit, is about all that it is centred on. */
+    if (is_last && index > 0 && line->ruled > 0 && line->len == 1 && !has_stub(line) &&
+        pdf_text__is_remark(line->phrases->piece.text)) {
+        centre(d, line->phrases, 1, d->columns_len - 1);
+        return;
+    }
     if (!is_last && spread_over_groups(d, line)) {
         return;
     }

@@ -62,6 +62,41 @@ static void test_names_stand_over_the_columns_of_their_rule(void **state)
         "<tr><td>Garden<td>2.6<td><td>1.8<td>605\n</table>\n<p>Source: the tills</p>\n");
 }
 
+#define SMALL(x, y, text) TEXT_IN(B, 8, x, y, "(" text ")")
+#define PARTED_HEAD \
+    SMALL(300, 740, "2024") SMALL(380, 740, "2023") SMALL(460, 740, "2022") \
+    T(60, 724, "Visitors of all sites:") \
+    T(70, 710, "Castle") T(300, 710, "4,100") T(380, 710, "3,950") T(460, 710, "3,200") \
+    T(70, 696, "Mill") T(300, 696, "1,700") T(380, 696, "1,650") T(460, 696, "1,340") \
+    T(70, 682, "Garden") T(300, 682, "2,600") T(380, 682, "2,480") T(460, 682, "2,605")
+
+static void test_a_line_between_head_and_numbers_does_not_part_them(void **state)
+{
+    (void)state;
+    static const char wanted[] =
+        "<table><thead><tr><th><th>2024<th>2023<th>2022</thead>\n<tr><td>Visitors of all sites\n"
+        "<tr><td>Castle<td>4,100<td>3,950<td>3,200\n<tr><td>Mill<td>1,700<td>1,650<td>1,340\n"
+        "<tr><td>Garden<td>2,600<td>2,480<td>2,605\n</table>\n";
+    check_content(PARTED_HEAD, wanted);
+    check_content(PARTED_HEAD ACROSS(720, 60, 500) ACROSS(706, 60, 500) ACROSS(692, 60, 500)
+                  ACROSS(678, 60, 500), wanted);
+}
+
+static void test_a_unit_under_the_names_is_about_all_columns(void **state)
+{
+    (void)state;
+    check_content(
+        SMALL(300, 740, "2024") SMALL(380, 740, "2023") SMALL(460, 740, "2022")
+        ACROSS(736, 290, 335) ACROSS(736, 370, 415) ACROSS(736, 450, 495)
+        SMALL(366, 726, "\\(in thousands\\)")
+        T(70, 710, "Castle") T(300, 710, "4,100") T(380, 710, "3,950") T(460, 710, "3,200")
+        T(70, 696, "Mill") T(300, 696, "1,700") T(380, 696, "1,650") T(460, 696, "1,340"),
+        "<table><thead><tr><th><th>2024 (in thousands)<th>2023 (in thousands)"
+        "<th>2022 (in thousands)</thead>\n"
+        "<tr><td>Castle<td>4,100<td>3,950<td>3,200\n<tr><td>Mill<td>1,700<td>1,650<td>1,340\n"
+        "</table>\n");
+}
+
 /* The rules of a balance sheet leave out the names of the rows. */
 static void test_amounts_keep_their_sign_and_their_name(void **state)
 {
@@ -397,6 +432,8 @@ int main(void)
         cmocka_unit_test(test_a_wide_table_is_not_cut_into_columns),
         cmocka_unit_test(test_a_typed_table_is_no_code),
         cmocka_unit_test(test_a_table_stands_in_a_column_beside_prose),
+        cmocka_unit_test(test_a_line_between_head_and_numbers_does_not_part_them),
+        cmocka_unit_test(test_a_unit_under_the_names_is_about_all_columns),
         cmocka_unit_test(test_framed_columns_are_no_table),
         cmocka_unit_test(test_short_columns_and_lists_are_no_table),
         cmocka_unit_test(test_lists_in_columns_stay_under_their_subheadings),
