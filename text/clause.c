@@ -56,7 +56,11 @@ struct clause_number clause_number(struct slice text)
 {
     struct clause_number n = { .label = SLICE_LIT("") };
     uint32_t at = take_parts(text, 0, &n);
-    if (n.depth == 0 && (begins_upper(text) || line_begins(text, "§"))) {
+    if (n.depth == 0 && isupper(byte_at(text, 0)) && line_begins(line_from(text, 1), ". ")) {
+        n.parts[n.depth++] = (uint16_t)(text.data[0] - 'A' + 1);
+        n.is_letter = true;
+        at = 1;
+    } else if (n.depth == 0 && (begins_upper(text) || line_begins(text, "§"))) {
         for (at = 0; at < LABEL_BYTES_MAX && byte_at(text, at) > '9';) {
             at++;
         }
@@ -71,6 +75,46 @@ struct clause_number clause_number(struct slice text)
                           isalpha(byte_at(rest, 1));
     n.depth = rest.len == 0 || n.rest > n.end || is_glued ? n.depth : 0;
     return n;
+}
+
+bool clause_is_sibling(const struct clause_number *a, const struct clause_number *b)
+{
+    return a->depth > 0 && a->depth == b->depth && a->is_letter == b->is_letter &&
+           a->label.len == b->label.len &&
+           strncasecmp(a->label.data, b->label.data, a->label.len) == 0 &&
+           memcmp(a->parts, b->parts, (a->depth - 1) * sizeof(*a->parts)) == 0;
+}
+
+bool clause_is_within(const struct clause_number *n, const struct clause_number *outer)
+{
+    return outer->depth > 0 && outer->depth < n->depth && !outer->is_letter &&
+           memcmp(outer->parts, n->parts, outer->depth * sizeof(*n->parts)) == 0;
+}
+
+/* A word has two letters, and they are most of what stands between two blanks. An ideograph counts
+ * as two. The letters of formulas have codes of their own, as variants of a font. */
+bool clause_has_word(struct slice text)
+{
+    size_t letters = 0, others = 0;
+    for (size_t at = 0; at <= text.len;) {
+        if (byte_at(text, at) <= ' ') {
+            if (letters >= 2 && letters > others) {
+                return true;
+            }
+            letters = others = 0;
+            at++;
+            continue;
+        }
+        const struct utf8_step step = utf8_step(text.data + at, text.len - at);
+        const utf8proc_property_t *p = utf8proc_get_property((int32_t)step.code);
+        const bool is_letter = p->category >= UTF8PROC_CATEGORY_LU &&
+                               p->category <= UTF8PROC_CATEGORY_MC &&
+                               p->decomp_type != UTF8PROC_DECOMP_TYPE_FONT;
+        letters += is_letter ? (p->charwidth == 2 ? 2 : 1) : 0;
+        others += !is_letter;
+        at += step.len;
+    }
+    return false;
 }
 
 /* A full stop behind a single letter is that of an abbreviation: "U.S. Taxes". */
@@ -102,7 +146,7 @@ struct clause_title clause_title(struct slice text)
     const bool is_phrase = at <= PHRASE_BYTES_MAX / (is_alone ? 1 : 2) && !parts_has_stop(title) &&
                            !text_lines_begins_lower(title);
     if (at < 2 || at > TITLE_BYTES_MAX || line_ends_with_any(title, ",;") ||
-        (!is_titled && !is_phrase)) {
+        (!is_titled && !is_phrase) || !clause_has_word(title)) {
         return (struct clause_title){ .form = CLAUSE_UNTITLED };
     }
     return (struct clause_title){ is_titled ? CLAUSE_TITLED : CLAUSE_PHRASE, dash > 0 ? at : rest,

@@ -27,7 +27,6 @@
 #define STYLES_MAX 4096
 #define CELLS_MAX 64
 #define TICK_DEFAULT 25
-#define BOLD_HEADING_BYTES_MAX 100
 #define BOLD_HEADING_LEVEL 6
 
 /* Where a group's text goes. */
@@ -208,8 +207,7 @@ static void end_paragraph(struct rtf *r)
     struct slice text = line_trim(buf_slice(to));
     struct slice marker = line_trim(buf_slice(&r->texts[IN_MARKER]));
     end_table(r);
-    bool is_bold = text.len > 0 && r->bold >= text.len && text.len <= BOLD_HEADING_BYTES_MAX &&
-                   marker.len == 0 && strchr(".,;:!?", text.data[text.len - 1]) == NULL;
+    bool is_bold = r->bold >= text.len && marker.len == 0 && heading_style_fits(text);
     if (text.len > 0 && (r->heading > 0 || is_bold)) {
         unsigned level = r->heading > 0 ? r->heading : BOLD_HEADING_LEVEL;
         markup_heading(r->out, level < 6 ? level : 6, text);

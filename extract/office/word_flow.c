@@ -59,9 +59,7 @@ void word_flow__end_code(struct word_flow *f)
 /* People who know no styles write their headings in bold, or underline them. */
 static bool is_bold_heading(const struct word_paragraph *p)
 {
-    return p->bold == p->text.len && p->text.len <= BOLD_HEADING_BYTES_MAX && p->style.list == 0 &&
-           strchr(".,;:!?", p->text.data[p->text.len - 1]) == NULL &&
-           memchr(p->text.data, '\n', p->text.len) == NULL;
+    return p->bold == p->text.len && p->style.list == 0 && heading_style_fits(buf_slice(&p->text));
 }
 
 /* Returns the level that the table of contents gives this text, once; 0: none. */

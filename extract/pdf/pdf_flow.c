@@ -345,7 +345,7 @@ static uint32_t style_of(const struct pdf_flow *f, struct slice text)
     }
     /* The sizes that OCR tells vary from line to line. */
     const float size = f->page->is_ocr ? f->file->fonts.size : pdf_min(f->last.size, 1000);
-    return STYLE(2 * size + 0.5f, f->last.font + has_lower);
+    return STYLE(2 * size + 0.5f, f->last.font) | (has_lower ? 0 : STYLE_CAPITALS);
 }
 
 static void write_block(struct pdf_flow *f)

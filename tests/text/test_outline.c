@@ -116,6 +116,53 @@ static void test_an_item_stays_in_its_subclause(void **state)
     check_outlines(DOCUMENT_TEXT, &row, 1);
 }
 
+#define TABLE "\n\n| Item | Terms |\n|---|---|\n| Shop | " TERMS " |\n\n"
+#define TEXT "\n\n" TERMS "\n\n"
+
+static void test_a_stray_number_is_no_section(void **state)
+{
+    (void)state;
+    static const struct row rows[] = {
+        { "# 1 Scope" TEXT "# 2 Fees" TEXT "3 See The Annex" TEXT "# 3 Term" TEXT,
+          "#1 Scope#2 Fees#3 Term" },
+        { "# 1 Scope" TEXT "# 2 Fees" TEXT "3: Return Sum" TEXT, "#1 Scope#2 Fees" },
+        { "# 1 Scope" TEXT "# 2 Fees" TEXT "3 6 9 12" TEXT, "#1 Scope#2 Fees" },
+        { "# 1 Scope" TEXT "# 2 Fees\n\nPlate 1 Rents" TABLE "Plate 2 Taxes" TABLE,
+          "#1 Scope#2 Fees" },
+        { "# 1 Scope" TEXT "2 Fees" TEXT "# 3 Term" TEXT, "#1 Scope#2 Fees#3 Term" },
+    };
+    check_outlines(DOCUMENT_MARKDOWN, rows, sizeof(rows) / sizeof(rows[0]));
+}
+
+static void test_lettered_titles_are_subsections(void **state)
+{
+    (void)state;
+    static const struct row rows[] = {
+        { "# I. Scope" TEXT "# II. Fees\n\nA. Rent" TEXT TEXT TEXT "B. Taxes" TEXT,
+          "#I. Scope#II. Fees##A. Rent##B. Taxes" },
+        { "Which city?\n\nA. Paris\n\nB. Rome" TEXT, "" },
+        { "A. Smith. " TERMS TERMS TERMS "\n\nB. Jones. " TERMS TERMS, "" },
+    };
+    check_outlines(DOCUMENT_MARKDOWN, rows, sizeof(rows) / sizeof(rows[0]));
+}
+
+static void test_bold_lines_that_recur_are_headings(void **state)
+{
+    (void)state;
+    static const struct row rows[] = {
+        { "# Repairs\n\n**Brakes**" TEXT "__Chains__" TEXT "# Prices",
+          "#Repairs######Brakes######Chains#Prices" },
+        { "# Repairs\n\n**Draft**" TEXT, "#Repairs" },
+        { "# A\n\n**Note**" TEXT "**Note**" TEXT "**Note**" TEXT, "#A" },
+        { "# A\n\n**Wear gloves.**" TEXT "**Keep it dry!**" TEXT, "#A" },
+        { "# A\n\n**Brakes** first" TEXT "**Chains** next" TEXT, "#A" },
+        { "# A\n\n**[Back](a.md)**" TEXT "[**Next**](b.md)" TEXT "**[Up](c.md)**" TEXT, "#A" },
+        { "# A\n\n> **Brakes**" TEXT "> **Chains**" TEXT, "#A" },
+        { "# A\n\n**12.50**" TEXT "**31.00**" TEXT, "#A" },
+    };
+    check_outlines(DOCUMENT_MARKDOWN, rows, sizeof(rows) / sizeof(rows[0]));
+}
+
 static void test_a_clause_ends_a_guessed_heading(void **state)
 {
     (void)state;
@@ -227,6 +274,9 @@ int main(void)
         cmocka_unit_test(test_lists_stay_lists),
         cmocka_unit_test(test_a_declared_list_needs_longer_items),
         cmocka_unit_test(test_an_item_stays_in_its_subclause),
+        cmocka_unit_test(test_a_stray_number_is_no_section),
+        cmocka_unit_test(test_lettered_titles_are_subsections),
+        cmocka_unit_test(test_bold_lines_that_recur_are_headings),
         cmocka_unit_test(test_a_clause_ends_a_guessed_heading),
         cmocka_unit_test(test_lines_keep_their_numbers),
         cmocka_unit_test(test_any_numbering_gives_whole_documents),

@@ -294,6 +294,19 @@ void block_writer_style(struct block_writer *w, uint32_t style)
     }
 }
 
+void block_writer_bold(struct block_writer *w, uint32_t style)
+{
+    if (w->placed == 0 || w->open != BLOCK_NONE) {
+        return;
+    }
+    struct block *b = block_at(w, w->placed - 1);
+    if (b->kind == BLOCK_PARAGRAPH && b->name.len == 0 &&
+        heading_style_fits(buf_part(&w->text, b->begin, b->end - b->begin))) {
+        b->kind = BLOCK_HEADING, b->number = DOCUMENT_LEVELS, b->is_guessed = true;
+    }
+    block_writer_style(w, style);
+}
+
 void block_writer_text(struct block_writer *w, enum block_kind kind, struct slice text, size_t body,
                        bool is_tight)
 {
@@ -644,7 +657,9 @@ enum shoal_err block_writer_finish(struct block_writer *w, struct arena *arena,
         block_writer_close(w);
     }
     if (w->failed == SHOAL_OK) {
-        heading_styles__judge(w);
+        w->failed = heading_styles__judge(w);
+    }
+    if (w->failed == SHOAL_OK) {
         w->failed = outline__find_clauses(w);
     }
     if (w->failed == SHOAL_OK) {

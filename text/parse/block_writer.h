@@ -55,24 +55,22 @@ void block_writer_heading(struct block_writer *w, unsigned level, struct slice t
 void block_writer_guessed(struct block_writer *w, bool is_guessed);
 
 /* A style tells how a block is set. Equal numbers look alike, and `look` has any further traits. */
-#define STYLE(half_points, look) ((uint32_t)(half_points) << 20 | ((uint32_t)(look)&0xFFFFF))
+#define STYLE(half_points, look) ((uint32_t)(half_points) << 20 | ((uint32_t)(look)&0x7FFFF) << 1)
 #define STYLE_SIZE(style) ((style) >> 20)
-#define STYLE_SMALL                                                               \
-    0xFFFFFu /* of all that is smaller than the text, as the notes of a chart are \
-              */
+#define STYLE_CAPITALS 1u    /* may be added to a style */
+#define STYLE_SMALL 0xFFFFFu /* of all that is smaller than the text, as a chart's notes are */
 
-/* Private to heading_style.c, but for the first two. */
 struct styled_block {
     uint32_t index, style;
-    struct slice text;
-    uint32_t level; /* of the declared headings of its style */
-    enum styled_sequel { SEQUEL_NONE, SEQUEL_OTHER, SEQUEL_PROSE } sequel; /* what follows it */
-    bool is_refused;
 };
 
 /* Gives the last block its style, if it stands out from the text. A guessed heading with a style
- * stays a heading only if the other blocks of that style agree (heading_style.c). */
+ * stays a heading only with evidence from the rest of the document (heading_style.c). */
 void block_writer_style(struct block_writer *w, uint32_t style);
+/* Tells whether a paragraph that is all bold has the form of a heading. */
+bool heading_style_fits(struct slice text);
+/* Says that the last paragraph is all bold. If it fits, it becomes a guessed heading. */
+void block_writer_bold(struct block_writer *w, uint32_t style);
 
 struct written_paragraph {
     struct slice text; /* Lines that were only wrapped are joined (text/lines.h). */
@@ -134,7 +132,7 @@ void block_writer_prove(struct block_writer *w, const struct table_proof *proof,
 SHOAL_MUST_CHECK enum shoal_err block_writer_finish(struct block_writer *w, struct arena *arena,
                                                     struct document *out, struct errbuf *why);
 /* For block_writer_finish(), when all blocks are closed. The errors are the same. */
-void heading_styles__judge(struct block_writer *w);
+SHOAL_MUST_CHECK enum shoal_err heading_styles__judge(struct block_writer *w);
 SHOAL_MUST_CHECK enum shoal_err outline__find_clauses(struct block_writer *w);
 
 #endif

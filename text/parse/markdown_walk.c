@@ -251,6 +251,37 @@ static void put_list(struct html_walk *w, cmark_node *first, int number)
     block_writer_close(w->writer);
 }
 
+/* Returns the style of a paragraph of the top level that is all bold, or 0. A link is no title. */
+static uint32_t bold_style(cmark_node *paragraph)
+{
+    bool is_bold = false, is_italic = false;
+    cmark_node *node = cmark_node_first_child(paragraph);
+    for (; node != NULL && cmark_node_next(node) == NULL; node = cmark_node_first_child(node)) {
+        const cmark_node_type type = cmark_node_get_type(node);
+        if (type == CMARK_NODE_LINK || type == CMARK_NODE_IMAGE) {
+            return 0;
+        }
+        is_bold |= type == CMARK_NODE_STRONG;
+        is_italic |= type == CMARK_NODE_EMPH;
+    }
+    return is_bold && cmark_node_get_type(cmark_node_parent(paragraph)) == CMARK_NODE_DOCUMENT
+               ? STYLE(0, 1 + is_italic)
+               : 0;
+}
+
+static void put_paragraph(struct html_walk *w, cmark_node *node)
+{
+    const size_t written = w->writer->text.len;
+    const uint32_t style = bold_style(node);
+    walk_children(w, node);
+    if (style != 0) {
+        html__flush(w);
+    }
+    if (style != 0 && w->writer->text.len > written) {
+        block_writer_bold(w->writer, style);
+    }
+}
+
 static void walk_block(struct html_walk *w, cmark_node *node)
 {
     const cmark_node_type type = cmark_node_get_type(node);
@@ -259,6 +290,8 @@ static void walk_block(struct html_walk *w, cmark_node *node)
         walk_children(w, node);
     } else if (type == CMARK_NODE_HEADING) {
         html__heading(w, (unsigned)cmark_node_get_heading_level(node), take_words(w, node, true));
+    } else if (type == CMARK_NODE_PARAGRAPH) {
+        put_paragraph(w, node);
     } else if (type == CMARK_NODE_CODE_BLOCK) {
         put_code(w, node);
     } else if (type == CMARK_NODE_LIST) {

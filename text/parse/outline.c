@@ -14,9 +14,12 @@
 
 #define RUNS_MAX 32        /* that are tried for each number */
 #define LOOK_AHEAD 32      /* leads */
+#define RIVALS_MAX 256     /* leads that are searched for a heading with the same number */
 #define TITLED_BYTES 150   /* A clause whose title runs into its text has so many on average, */
 #define UNTITLED_BYTES 300 /* and the first paragraph of one without a title has so many. */
+#define LETTERED_BYTES 500 /* of a subsection with a letter, on average */
 #define UNTITLED_MIN 5     /* clauses of a run without titles */
+#define NUMBERED_MIN 3     /* headings that are the sections of their document */
 #define LONG_RUN_BYTES 2500
 
 /* A heading, or a paragraph that begins with a number. Offsets are those of the text. */
@@ -30,6 +33,7 @@ struct lead {
     struct lead *previous, *next; /* in its run */
     struct lead *outer;           /* the run that it lies in, and later the heading */
     bool is_declared, is_clause;
+    bool is_alone;   /* Its title fills a line. */
     bool is_set_off; /* It is a heading, or a title above a text that is no part of an item. */
 };
 
@@ -37,6 +41,7 @@ struct outline {
     struct document d;
     struct lead *leads, *end;
     uint32_t prose, headings, declared;
+    uint32_t numbered; /* headings with a number of one part and no label */
     uint32_t weakest; /* level of the guessed headings */
     bool declares_lists;
 };
@@ -51,7 +56,9 @@ static struct lead read_lead(const struct outline *o, const struct block *b)
     e.rank = b->kind == BLOCK_HEADING ? b->number : 0;
     e.is_declared = e.rank > 0 && !b->is_guessed;
     const struct clause_number n = clause_number(text);
-    if (n.depth == 0 || (n.label.len > 0 && block_marker(text, &(uint32_t){ 0 }) > 0)) {
+    const bool is_caption = e.rank == 0 && b->look == LOOK_LABEL; /* see heading_style.c */
+    if (n.depth == 0 || is_caption ||
+        (n.label.len > 0 && block_marker(text, &(uint32_t){ 0 }) > 0)) {
         return e;
     }
     const struct slice words = line_from(text, n.rest);
@@ -78,31 +85,53 @@ static struct lead read_lead(const struct outline *o, const struct block *b)
     }
     const struct block *body = e.rest < b->end ? b : next;
     const bool is_above = t.is_alone && body->kind == BLOCK_PARAGRAPH;
+    e.is_alone = e.rank > 0 || t.is_alone;
     e.is_set_off = e.rank > 0 || e.end > b->end || (is_above && body->parent == BLOCK_NONE);
     e.form = is_above && o->declared == 0 ? CLAUSE_TITLED : e.form;
     return e;
 }
 
-/* Tells whether the number of `e` continues that of `outer`, as 3.1 does 3. */
 static bool is_within(const struct lead *e, const struct lead *outer)
 {
-    const struct clause_number *n = &outer->number;
-    return n->depth > 0 && n->depth < e->number.depth &&
-           memcmp(n->parts, e->number.parts, n->depth * sizeof(*n->parts)) == 0;
+    return clause_is_within(&e->number, &outer->number);
+}
+
+static int last_part(const struct lead *e)
+{
+    return e->number.parts[e->number.depth - 1];
 }
 
 /* Returns how well `e` follows `last` in a run; 0: not at all. One number may be missing. */
 static int fit(const struct lead *last, const struct lead *e)
 {
     const struct clause_number *a = &last->number, *b = &e->number;
-    const int step = b->parts[b->depth - 1] - a->parts[b->depth - 1];
+    const int step = last_part(e) - last_part(last);
     const int unlike = abs((int)e->form + e->is_declared - (int)last->form - last->is_declared);
-    const bool follows = a->depth == b->depth && (step == 1 || (step == 2 && unlike < 2)) &&
-                         a->label.len == b->label.len &&
-                         strncasecmp(a->label.data, b->label.data, a->label.len) == 0 &&
-                         memcmp(a->parts, b->parts, (b->depth - 1) * sizeof(*a->parts)) == 0;
+    const bool follows = clause_is_sibling(a, b) && (step == 1 || (step == 2 && unlike < 2));
     const bool is_aligned = e->begin - e->block->begin == last->begin - last->block->begin;
-    return follows ? 8 - 2 * step - unlike + is_aligned + (a->has_stop == b->has_stop) : 0;
+    const int alike = is_aligned + (a->has_stop == b->has_stop) +
+                      ((e->rank > 0) == (last->rank > 0));
+    return follows ? 8 - 2 * step - unlike + alike : 0;
+}
+
+/* Tells whether the paragraph `e` only happens to count on from the heading `last`, as a footnote
+ * or an item may. Then a later heading has its number, or it is punctuated otherwise. */
+static bool is_stray(const struct outline *o, const struct lead *last, const struct lead *e)
+{
+    if (last->rank == 0 || e->rank > 0) {
+        return false;
+    }
+    for (const struct lead *next = e + 1; next < o->end && next < e + RIVALS_MAX; next++) {
+        if (next->rank > 0 && clause_is_sibling(&next->number, &e->number) &&
+            last_part(next) > last_part(last)) {
+            return last_part(next) <= last_part(e);
+        }
+        if (next->rank == last->rank && clause_is_sibling(&next->number, &e->number)) {
+            break; /* The numbering begins anew. */
+        }
+    }
+    return e->number.label.len == 0 && e->number.has_stop != last->number.has_stop &&
+           last->previous != NULL && last->previous->number.has_stop == last->number.has_stop;
 }
 
 /* Tells whether the next subclause shows that `e` does not end the clause `last`: it is still one
@@ -122,8 +151,10 @@ static struct lead *link_lead(const struct outline *o, struct lead *e, struct le
 {
     e->outer = open;
     for (int i = 0; open != NULL && i < RUNS_MAX; open = open->outer, i++) {
-        if (e->previous == NULL ? fit(open, e) > 0
-                                : fit(open, e) > fit(e->previous, e) && !is_too_early(o, open, e)) {
+        const bool is_better = e->previous == NULL ? fit(open, e) > 0
+                                                   : fit(open, e) > fit(e->previous, e) &&
+                                                         !is_too_early(o, open, e);
+        if (is_better && !is_stray(o, open, e)) {
             e->previous = open;
         }
     }
@@ -138,11 +169,15 @@ static struct lead *link_lead(const struct outline *o, struct lead *e, struct le
 static bool are_clauses(const struct outline *o, const struct lead *first)
 {
     const struct lead *last = first;
-    size_t len = 0, headings = 0, titled = 0, set_off = 0, filled = 0, own_bytes = 0;
+    size_t len = 0, headings = 0, titled = 0, set_off = 0, alone = 0, filled = 0, own_bytes = 0;
+    size_t over_tables = 0;
     for (const struct lead *e = first; e != NULL; last = e, e = e->next, len++) {
         const struct lead *behind = e->next != NULL ? e->next : e + 1;
         const bool has_subclause = e + 1 < o->end && e[1].prose == e->prose && is_within(e + 1, e);
         headings += e->rank > 0;
+        alone += e->is_alone;
+        over_tables += e->block + 1 < o->d.blocks + o->d.blocks_len &&
+                       e->block[1].kind == BLOCK_TABLE;
         set_off += e->is_set_off || has_subclause;
         titled += e->is_set_off || has_subclause || e->form == CLAUSE_TITLED;
         filled += (behind < o->end ? behind->prose : o->prose) > e->prose;
@@ -154,11 +189,18 @@ static bool are_clauses(const struct outline *o, const struct lead *first)
         return has_titles && (len > 1 || headings > 0 || n->depth > 2 ||
                               (first->outer != NULL && is_within(first, first->outer)));
     }
-    if (len == 1 || (n->label.len > 0 && last->headings - first->headings > 2 * len)) {
-        return false; /* Captions count up too, across the document's own sections. */
+    /* Captions count up too, across the document's own sections or over the tables in them. */
+    const bool has_outline = o->declared >= 2 || o->numbered >= headings + NUMBERED_MIN;
+    const bool may_be_captions = last->headings - first->headings > 2 * len ||
+                                 (has_outline && headings == 0 && 2 * over_tables > len);
+    if (len == 1 || (n->label.len > 0 && may_be_captions)) {
+        return false;
     }
     const size_t bytes = (last->begin - first->begin) * len / (len - 1);
-    const bool is_wide = 3 * bytes >= o->d.text.len || (bytes >= LONG_RUN_BYTES && o->declared < 2);
+    if (n->is_letter) { /* Letters also mark items, choices and initials. */
+        return 2 * alone > len && 2 * filled > len && bytes >= len * LETTERED_BYTES;
+    }
+    const bool is_wide = 3 * bytes >= o->d.text.len || (bytes >= LONG_RUN_BYTES && !has_outline);
     /* The steps of a procedure have titles too, so a declared list needs longer items. */
     const bool is_list = o->declares_lists && first->block->parent != BLOCK_NONE;
     const size_t least = is_list ? UNTITLED_BYTES : TITLED_BYTES;
@@ -180,7 +222,9 @@ static bool holds(const struct outline *o, const struct lead *top, const struct 
     const bool is_higher = top->rank > 0 && top->rank < rank && !(top->is_clause && e->is_clause);
     const bool is_title = is_named &&
                           (top->prose == e->prose || (top == o->leads && !top->is_clause));
-    return is_within(e, top) || is_higher ||
+    const bool is_lettered = e->number.is_letter && e->rank == 0 && !top->number.is_letter &&
+                             top->number.depth > 0;
+    return is_within(e, top) || is_higher || is_lettered ||
            (top->is_declared ? e->is_clause : goes_on || (e->is_clause && is_title));
 }
 
@@ -297,6 +341,7 @@ enum shoal_err outline__find_clauses(struct block_writer *w)
             o.prose += !is_lead ? b->end - b->begin : e.rest < b->end ? b->end - e.rest : 0;
             o.headings += is_heading && e.number.depth == 0;
             o.declared += e.is_declared;
+            o.numbered += is_heading && e.number.depth == 1 && e.number.label.len == 0;
             o.weakest = !e.is_declared && e.rank > o.weakest ? e.rank : o.weakest;
             i += e.end > b->end;
             b->is_guessed = o.d.blocks[i].is_guessed = false; /* That is not stored. */

@@ -130,12 +130,13 @@ static void test_headings_without_styles_are_judged_together(void **state)
         { "word/document.xml",
           "<w:document " WORD "><w:body>" ENTRY("Mooring") SET("", "Mooring") SET("", WORDS)
           SET("<w:u w:val='single'/>", "Fees") SET("<w:u w:val='none'/>", "None") SET("", WORDS)
+          SET("<w:u w:val='single'/>", "Fuel") SET("", WORDS)
           SET("<w:b/>", "Ann Lee") SET("<w:b/>", "Press Office") "</w:body></w:document>" },
         END
     };
     check_archive("test.docx", files,
                   "<h2>Mooring</h2>\n<p>" WORDS "</p>\n<h6>Fees</h6>\n<p>None</p>\n<p>" WORDS
-                  "</p>\n<p>Ann Lee</p>\n<p>Press Office</p>\n");
+                  "</p>\n<h6>Fuel</h6>\n<p>" WORDS "</p>\n<p>Ann Lee</p>\n<p>Press Office</p>\n");
 }
 /* clang-format on */
 

@@ -24,13 +24,15 @@ static void test_structure_is_kept(void **state)
               "{\\info{\\title The plan}{\\author Ann Lee}}{\\header Same on each page}"
               "\\pard\\s3 Holidays\\par\\pard Thirty days{\\footnote\\pard Not interns.\\par}.\\par"
               "{\\listtext\\pard\\'b7\\tab}\\ilvl0 ask\\par{\\listtext 2.\\tab}go\\par\\pard"
+              "{\\b Pay}\\par It goes on.\\par"
               "{\\b Notes}\\par See {\\field{\\*\\fldinst HYPERLINK \"https://example.org/\"}"
               "{\\fldrslt the rules}}.{\\v hidden}{\\pict\\bin3 }}}\\par"
               "{\\*\\unknown{\\title X} left out}}",
               "<title>The plan</title>\n<meta name=\"author\" content=\"Ann Lee\">\n"
               "<p>Same on each page</p>\n"
               "<h2>Holidays</h2>\n<p>Thirty days[1].</p>\n<p>[1] Not interns.</p>\n"
-              "<ul><li>ask</li>\n</ul>\n<ol start=\"2\"><li>go</li>\n</ol>\n<h6>Notes</h6>\n"
+              "<ul><li>ask</li>\n</ul>\n<ol start=\"2\"><li>go</li>\n</ol>\n"
+              "<h6>Pay</h6>\n<p>It goes on.</p>\n<h6>Notes</h6>\n"
               "<p>See the rules (https://example.org/).</p>\n");
 }
 

@@ -50,9 +50,10 @@ static void test_a_guess_holds_no_declared_heading(void **state)
     (void)state;
     check_outline((struct drawn_page){
                       .content = BOLD(50, 760, "Operation") PROSE(740) LARGE(700, "Our Plant")
-                                 PROSE(680) BOLD(50, 640, "Seals") PROSE(620),
+                                 PROSE(680) BOLD(50, 640, "Seals") PROSE(620)
+                                 LARGE(580, "Our Shop") PROSE(560),
                       BOOKMARKS("Operation", "Seals") },
-                  "1Operation|2Our Plant|2Seals|");
+                  "1Operation|2Our Plant|2Seals|1Our Shop|");
 }
 
 static void test_a_bookmark_may_name_the_first_text_of_a_table(void **state)
@@ -109,6 +110,26 @@ static void test_a_printed_table_of_contents_gives_levels(void **state)
     buf_release(&bytes);
 }
 
+static void test_a_single_heading_may_open_a_page(void **state)
+{
+    (void)state;
+    static const struct pdf_text texts[] = {
+        SECTION(1, 600, "Ferries", "They leave for the islands at every full hour of the day."),
+        SECTION(2, 500, "Yachts", "They may stay at the outer quay for a week at the most."),
+        { 2, 72, 400, -16, "Berths by month" },
+        { 2, 72, 380, 10, "Most of them are taken from the first of May to the last of August." },
+        { 3, 72, 600, -20, "Appendix" },
+        { 3, 72, 580, 10, "The fee for one night depends on the length of the boat." },
+    };
+    const struct pdf_file file = { .texts = texts, .len = sizeof(texts) / sizeof(*texts) };
+    struct buf bytes;
+    struct converted c;
+    pdf_write(&bytes, &file);
+    assert_int_equal(convert(&c, "test.pdf", NULL, buf_slice(&bytes)), SHOAL_OK);
+    check_outline_of(&c, "3Ferries|3Yachts|1Appendix|");
+    buf_release(&bytes);
+}
+
 #define NOTE(y) TEXT_IN(F, 8, 50, y, "(Share of all owners who answered the survey, in percent)")
 
 static void test_a_style_must_begin_text(void **state)
@@ -152,6 +173,49 @@ static void test_consecutive_numbers_stay_together(void **state)
                   "1Agenda|21. Welcome|22. Pumps|23. Seals|24. Report|25. Close|");
 }
 
+static void test_a_style_must_recur(void **state)
+{
+    (void)state;
+    check_outline((struct drawn_page){ .content =
+                      TEXT_IN(B, 20, 50, 770, "(Pumps)") PROSE(750) BOLD(50, 720, "Seals") PROSE(700)
+                      LARGE(660, "Pressure in bar") PROSE(630) BOLD(50, 600, "FAQ") PROSE(580) },
+                  "1Pumps|3Seals|3FAQ|");
+}
+
+static void test_a_heading_has_a_word(void **state)
+{
+    (void)state;
+    check_outline((struct drawn_page){ .content =
+                      LARGE(760, "Seals") PROSE(740) LARGE(700, "0.05 s") PROSE(670)
+                      LARGE(640, "x + y = z") PROSE(610) LARGE(580, "Q&A") PROSE(550) },
+                  "1Seals|1Q&amp;A|");
+}
+
+static void test_a_number_is_evidence_in_any_font(void **state)
+{
+    (void)state;
+    check_outline((struct drawn_page){ .content =
+                      TEXT_IN(B, 20, 50, 770, "(Pumps)") PROSE(750) LARGE(720, "1 Seals") PROSE(700)
+                      BOLD(50, 670, "1.1 Rings") PROSE(650) TEXT_IN(F, 14, 50, 620, "(2 Valves)")
+                      PROSE(600) },
+                  "1Pumps|21 Seals|31.1 Rings|22 Valves|");
+}
+
+#define CHART(y, title, below) BOLD(50, y, title) PROSE(below)
+
+static void test_captions_count_on_across_sections(void **state)
+{
+    (void)state;
+    check_outline((struct drawn_page){ .content =
+                      LARGE(760, "Seals") PROSE(740) CHART(710, "Plate 1: The ring", 560)
+                      LARGE(520, "Valves") PROSE(500) CHART(470, "Plate 2: The spring", 320) },
+                  "1Seals|1Valves|");
+    check_outline((struct drawn_page){ .content =
+                      LARGE(760, "Seals") PROSE(740) CHART(710, "Lesson 1: The ring", 690)
+                      LARGE(650, "Valves") PROSE(630) CHART(600, "Lesson 2: The spring", 580) },
+                  "1Seals|2Lesson 1: The ring|1Valves|2Lesson 2: The spring|");
+}
+
 static void test_a_word_may_precede_the_number_of_a_bookmark(void **state)
 {
     (void)state;
@@ -171,10 +235,15 @@ int main(void)
         cmocka_unit_test(test_a_bookmark_may_name_the_first_text_of_a_table),
         cmocka_unit_test(test_tags_declare_headings_in_any_font),
         cmocka_unit_test(test_a_printed_table_of_contents_gives_levels),
+        cmocka_unit_test(test_a_single_heading_may_open_a_page),
         cmocka_unit_test(test_a_style_must_begin_text),
         cmocka_unit_test(test_a_style_of_repeated_lines_has_no_headings),
         cmocka_unit_test(test_items_and_captions_are_no_headings),
         cmocka_unit_test(test_consecutive_numbers_stay_together),
+        cmocka_unit_test(test_a_style_must_recur),
+        cmocka_unit_test(test_a_heading_has_a_word),
+        cmocka_unit_test(test_a_number_is_evidence_in_any_font),
+        cmocka_unit_test(test_captions_count_on_across_sections),
         cmocka_unit_test(test_a_word_may_precede_the_number_of_a_bookmark),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
