@@ -129,6 +129,10 @@ static void test_a_stray_number_is_no_section(void **state)
         { "# 1 Scope" TEXT "# 2 Fees" TEXT "3 6 9 12" TEXT, "#1 Scope#2 Fees" },
         { "# 1 Scope" TEXT "# 2 Fees\n\nPlate 1 Rents" TABLE "Plate 2 Taxes" TABLE,
           "#1 Scope#2 Fees" },
+        { "# A\n\n1 Miller. " TERMS TERMS "\n\n# B\n\n2 Stone. " TERMS TERMS, "#A#B" },
+        { "2 Harbour Guide" TEXT "4 Harbour Guide" TEXT "6 Harbour Guide" TEXT, "" },
+        { "# 1.1 Rent" TEXT "1.1 Rent" TEXT "1.2 Taxes" TEXT "# 1.2 Taxes" TEXT,
+          "#1.1 Rent#1.2 Taxes" },
         { "# 1 Scope" TEXT "2 Fees" TEXT "# 3 Term" TEXT, "#1 Scope#2 Fees#3 Term" },
     };
     check_outlines(DOCUMENT_MARKDOWN, rows, sizeof(rows) / sizeof(rows[0]));

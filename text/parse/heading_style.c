@@ -27,21 +27,21 @@
 enum sequel { SEQUEL_NONE, SEQUEL_OTHER, SEQUEL_PROSE };
 
 /* A block with a style, and what is known about it. */
-struct candidate {
+struct styled_line {
     uint32_t index, style;
     struct slice text;
     struct clause_number number;
     uint32_t level;     /* of the declared headings of its style */
     enum sequel sequel; /* what follows it */
     /* Its neighbours in a numbering hold only while the list is in the document's order. */
-    struct candidate *previous, *next;
+    struct styled_line *previous, *next;
     bool has_evidence;
     bool is_refused, is_caption;
 };
 
 struct styled_document {
     struct document d;
-    struct candidate *list, *end;
+    struct styled_line *list, *end;
     size_t guesses;
 };
 
@@ -56,18 +56,18 @@ static bool is_guess(const struct block *b)
     return b->kind == BLOCK_HEADING && b->is_guessed;
 }
 
-static struct block *block_of(const struct styled_document *s, const struct candidate *e)
+static struct block *block_of(const struct styled_document *s, const struct styled_line *e)
 {
     return &s->d.blocks[e->index];
 }
 
-static bool has_label(const struct candidate *e)
+static bool has_label(const struct styled_line *e)
 {
     return e->number.depth > 0 && e->number.label.len > 0;
 }
 
 /* Tells whether it is only a label and a number, as "Part 3" is. */
-static bool is_bare(const struct candidate *e)
+static bool is_bare(const struct styled_line *e)
 {
     return has_label(e) && e->number.rest == e->text.len;
 }
@@ -75,10 +75,10 @@ static bool is_bare(const struct candidate *e)
 /* --- the neighbours of a block ---------------------------------------------------------------- */
 
 /* Returns what follows the block, perhaps behind subheadings. */
-static enum sequel find_sequel(const struct styled_document *s, const struct candidate *e)
+static enum sequel find_sequel(const struct styled_document *s, const struct styled_line *e)
 {
     const struct block *own = block_of(s, e);
-    const struct candidate *next = e + 1;
+    const struct styled_line *next = e + 1;
     enum sequel found = SEQUEL_NONE;
     for (uint32_t i = e->index + 1; i < s->d.blocks_len && i <= e->index + LOOK_AHEAD; i++) {
         const struct block *b = &s->d.blocks[i];
@@ -123,7 +123,7 @@ static bool is_in_list(const struct document *d, uint32_t index)
 
 /* Tells whether the block before or behind a candidate is part of a table, a listing or a figure.
  * A picture leaves only a gap. */
-static bool touches_display(const struct styled_document *s, const struct candidate *e, int step)
+static bool touches_display(const struct styled_document *s, const struct styled_line *e, int step)
 {
     if (step < 0 ? e->index == 0 : e->index + 1 == s->d.blocks_len) {
         return false;
@@ -158,14 +158,14 @@ static bool counts_on(const struct clause_number *a, const struct clause_number 
  * subsection are evidence for each other too. */
 static void link_numbers(const struct styled_document *s)
 {
-    struct candidate *recent[LOOK_BACK];
+    struct styled_line *recent[LOOK_BACK];
     size_t len = 0;
-    for (struct candidate *e = s->list; e < s->end; e++) {
+    for (struct styled_line *e = s->list; e < s->end; e++) {
         if (e->number.depth == 0 || e->is_refused || block_of(s, e)->kind != BLOCK_HEADING) {
             continue;
         }
         for (size_t i = 1; i <= len && i <= LOOK_BACK && e->previous == NULL; i++) {
-            struct candidate *last = recent[(len - i) % LOOK_BACK];
+            struct styled_line *last = recent[(len - i) % LOOK_BACK];
             if (last->next == NULL && STYLE_SIZE(last->style) == STYLE_SIZE(e->style) &&
                 counts_on(&last->number, &e->number)) {
                 e->previous = last, last->next = e;
@@ -179,10 +179,10 @@ static void link_numbers(const struct styled_document *s)
 }
 
 /* Tells whether a section that `e` would lie in ends before the next of its series. */
-static bool is_crossed(const struct styled_document *s, const struct candidate *e)
+static bool is_crossed(const struct styled_document *s, const struct styled_line *e)
 {
-    const struct candidate *end = e->next != NULL ? e->next : s->end;
-    for (const struct candidate *at = e + 1; at < end && at < e + LOOK_BACK; at++) {
+    const struct styled_line *end = e->next != NULL ? e->next : s->end;
+    for (const struct styled_line *at = e + 1; at < end && at < e + LOOK_BACK; at++) {
         const struct block *b = block_of(s, at);
         const bool goes_on = at->previous != NULL && at->previous < e;
         if (b->kind == BLOCK_HEADING && !at->is_refused && !has_label(at) &&
@@ -197,20 +197,20 @@ static bool is_crossed(const struct styled_document *s, const struct candidate *
  * across the document's sections. Each series is judged as a whole. */
 static void refuse_captions(const struct styled_document *s)
 {
-    for (struct candidate *first = s->list; first < s->end; first++) {
+    for (struct styled_line *first = s->list; first < s->end; first++) {
         if (!has_label(first) || first->previous != NULL ||
             block_of(s, first)->kind != BLOCK_HEADING) {
             continue;
         }
         size_t len = 0, before = 0, behind = 0;
         bool crosses = false;
-        for (const struct candidate *e = first; e != NULL; e = e->next, len++) {
+        for (const struct styled_line *e = first; e != NULL; e = e->next, len++) {
             before += touches_display(s, e, -1);
             behind += touches_display(s, e, 1);
             crosses = crosses || ((e->next != NULL || e == first) && is_crossed(s, e));
         }
         const bool are_captions = crosses && 3 * (before > behind ? before : behind) >= 2 * len;
-        for (struct candidate *e = first; e != NULL && are_captions; e = e->next) {
+        for (struct styled_line *e = first; e != NULL && are_captions; e = e->next) {
             e->is_refused = e->is_caption = true;
         }
     }
@@ -220,7 +220,7 @@ static void refuse_captions(const struct styled_document *s)
 
 static int compare_texts(const void *a, const void *b)
 {
-    const struct candidate *x = a, *y = b;
+    const struct styled_line *x = a, *y = b;
     if (x->style != y->style || x->text.len != y->text.len) {
         return (x->style != y->style ? x->style > y->style : x->text.len > y->text.len) ? 1 : -1;
     }
@@ -230,18 +230,18 @@ static int compare_texts(const void *a, const void *b)
 
 static int compare_places(const void *a, const void *b)
 {
-    const struct candidate *x = a, *y = b;
+    const struct styled_line *x = a, *y = b;
     return (x->index > y->index) - (x->index < y->index);
 }
 
 /* Consecutive numbers stand or fall together: if "3." stayed alone, it would label the text of
  * "4.". So all get the best sequel among them. */
-static void join_series(struct candidate *first, const struct candidate *end)
+static void join_series(struct styled_line *first, const struct styled_line *end)
 {
     qsort(first, (size_t)(end - first), sizeof(*first), compare_places);
     while (first < end) {
         enum sequel best = first->sequel;
-        const struct candidate *e = first + 1;
+        const struct styled_line *e = first + 1;
         for (; e < end && counts_on(&e[-1].number, &e->number); e++) {
             best = e->sequel > best ? e->sequel : best;
         }
@@ -252,12 +252,12 @@ static void join_series(struct candidate *first, const struct candidate *end)
 }
 
 /* Lets the blocks [first, end) of one style vote. They are sorted by their texts. */
-static void vote(const struct styled_document *s, struct candidate *first,
-                 const struct candidate *end)
+static void vote(const struct styled_document *s, struct styled_line *first,
+                 const struct styled_line *end)
 {
     size_t votes = 0;
     uint32_t level = 0;
-    for (struct candidate *e = first, *same = first, *other = first; e < end; e++) {
+    for (struct styled_line *e = first, *same = first, *other = first; e < end; e++) {
         for (same = e == other ? e : same; other < end && slice_equal(other->text, e->text);) {
             other++;
         }
@@ -274,7 +274,7 @@ static void vote(const struct styled_document *s, struct candidate *first,
     join_series(first, end);
     const size_t len = (size_t)(end - first);
     const bool is_rare = len <= RARE_MAX && s->guesses >= GUESSES_MIN && level == 0;
-    for (struct candidate *e = first; e < end; e++) {
+    for (struct styled_line *e = first; e < end; e++) {
         e->is_refused |= e->sequel == SEQUEL_PROSE
                              ? 3 * votes < len
                              : 2 * votes < len || (is_rare && !e->has_evidence);
@@ -284,13 +284,13 @@ static void vote(const struct styled_document *s, struct candidate *first,
 
 /* Tells whether several of the blocks [first, end) have passed the vote and begin text, or one of
  * them is declared. */
-static bool recurs(const struct styled_document *s, const struct candidate *first,
-                   const struct candidate *end)
+static bool recurs(const struct styled_document *s, const struct styled_line *first,
+                   const struct styled_line *end)
 {
     const bool is_short = s->d.blocks[s->d.blocks_len - 1].last_page <= SHORT_PAGES_MAX;
     const struct block *last = NULL;
     size_t begin_prose = 0;
-    for (const struct candidate *e = first; e < end; e++) {
+    for (const struct styled_line *e = first; e < end; e++) {
         const struct block *b = block_of(s, e);
         if (e->level > 0) {
             return true;
@@ -307,10 +307,10 @@ static bool recurs(const struct styled_document *s, const struct candidate *firs
 }
 
 /* Returns the end of the blocks from `first` on that have its style, apart from `ignored`. */
-static struct candidate *end_of_style(const struct styled_document *s, struct candidate *first,
-                                      uint32_t ignored)
+static struct styled_line *end_of_style(const struct styled_document *s, struct styled_line *first,
+                                        uint32_t ignored)
 {
-    struct candidate *end = first + 1;
+    struct styled_line *end = first + 1;
     while (end < s->end && (end->style | ignored) == (first->style | ignored)) {
         end++;
     }
@@ -323,12 +323,12 @@ static void judge_styles(const struct styled_document *s)
 {
     const size_t len = (size_t)(s->end - s->list);
     qsort(s->list, len, sizeof(*s->list), compare_texts);
-    for (struct candidate *first = s->list, *end; first < s->end; first = end) {
+    for (struct styled_line *first = s->list, *end; first < s->end; first = end) {
         end = end_of_style(s, first, 0);
         vote(s, first, end);
     }
-    for (struct candidate *e = s->list; e < s->end;) {
-        const struct candidate *end = end_of_style(s, e, STYLE_CAPITALS);
+    for (struct styled_line *e = s->list; e < s->end;) {
+        const struct styled_line *end = end_of_style(s, e, STYLE_CAPITALS);
         for (const bool is_recurring = recurs(s, e, end); e < end; e++) {
             e->has_evidence |= is_recurring;
         }
@@ -348,21 +348,26 @@ static bool has_font(const uint32_t *styles, size_t len, uint32_t style)
 }
 
 /* The highest level may occur only once, as an appendix does, or be shrunk to fit. Such a heading
- * opens a page, in a font that other headings have. */
+ * opens a page. It has a font of the other headings, or is larger than all of them. */
 static void accept_openers(const struct styled_document *s)
 {
-    uint32_t fonts[FONTS_MAX];
+    uint32_t fonts[FONTS_MAX], size_max = 0;
     size_t len = 0;
-    for (const struct candidate *e = s->list; e < s->end && len < FONTS_MAX; e++) {
-        if (block_of(s, e)->kind == BLOCK_HEADING && e->has_evidence && !e->is_refused &&
-            !has_font(fonts, len, e->style)) {
+    for (const struct styled_line *e = s->list; e < s->end; e++) {
+        if (block_of(s, e)->kind != BLOCK_HEADING || !e->has_evidence || e->is_refused) {
+            continue;
+        }
+        size_max = STYLE_SIZE(e->style) > size_max ? STYLE_SIZE(e->style) : size_max;
+        if (len < FONTS_MAX && !has_font(fonts, len, e->style)) {
             fonts[len++] = e->style;
         }
     }
-    for (struct candidate *e = s->list; e < s->end; e++) {
+    for (struct styled_line *e = s->list; e < s->end; e++) {
         const struct block *b = block_of(s, e);
+        const bool is_largest = len > 0 && STYLE_SIZE(e->style) > size_max &&
+                                e->sequel == SEQUEL_PROSE;
         e->has_evidence |= e->index > 0 && b[-1].last_page < b->page &&
-                           has_font(fonts, len, e->style);
+                           (is_largest || has_font(fonts, len, e->style));
     }
 }
 
@@ -372,8 +377,8 @@ static void accept_openers(const struct styled_document *s)
  * declared one, unless it is larger. It never holds the next declared one. */
 static void set_levels(const struct styled_document *s)
 {
-    const struct candidate *last = NULL, *next = s->list;
-    for (const struct candidate *e = s->list; e < s->end; e++) {
+    const struct styled_line *last = NULL, *next = s->list;
+    for (const struct styled_line *e = s->list; e < s->end; e++) {
         struct block *b = &s->d.blocks[e->index];
         if (!is_guess(b)) {
             last = b->kind == BLOCK_HEADING ? e : last;
@@ -395,7 +400,7 @@ static void set_levels(const struct styled_document *s)
 static const struct block *find_title(const struct styled_document *s)
 {
     const struct block *title = NULL;
-    for (const struct candidate *e = s->list; e < s->end; e++) {
+    for (const struct styled_line *e = s->list; e < s->end; e++) {
         const struct block *b = block_of(s, e);
         const bool is_first = e->index == 0 || (b->page > 0 && b->page == s->d.blocks->page);
         if (is_first && b->kind == BLOCK_HEADING && clause_has_word(e->text) &&
@@ -410,7 +415,7 @@ static const struct block *find_title(const struct styled_document *s)
 static void demote_refused(const struct styled_document *s)
 {
     const struct block *title = find_title(s);
-    for (const struct candidate *e = s->end; e > s->list;) {
+    for (const struct styled_line *e = s->end; e > s->list;) {
         struct block *b = block_of(s, --e);
         const bool numbers_next = is_bare(e) && e->index + 1 < s->d.blocks_len &&
                                   b[1].kind == BLOCK_HEADING;
@@ -418,7 +423,12 @@ static void demote_refused(const struct styled_document *s)
                                       : !e->is_refused && (e->has_evidence || numbers_next);
         if (is_guess(b) && !stays) {
             b->kind = BLOCK_PARAGRAPH, b->number = 0, b->is_guessed = false;
-            b->look = e->is_caption ? LOOK_LABEL : b->look; /* outline.c makes no clause of it. */
+        }
+        /* The small type of a footnote or a footer begins with a number that has no full stop. */
+        const bool is_note = e->style == STYLE_SMALL && e->number.depth == 1 && !has_label(e) &&
+                             !e->number.has_stop;
+        if (b->kind == BLOCK_PARAGRAPH && (e->is_caption || is_note)) {
+            b->look = LOOK_LABEL; /* So outline.c makes no clause of it. */
         }
     }
 }
@@ -430,7 +440,7 @@ enum shoal_err heading_styles__judge(struct block_writer *w)
     if (len == 0) {
         return SHOAL_OK;
     }
-    SCOPED(mem_free) struct candidate *list = mem_calloc(len, sizeof(*list));
+    SCOPED(mem_free) struct styled_line *list = mem_calloc(len, sizeof(*list));
     TRY_ALLOC(list);
     struct styled_document s = { { .text = buf_slice(&w->text), .blocks = (void *)w->blocks.data },
                                  .list = list,
@@ -443,7 +453,7 @@ enum shoal_err heading_styles__judge(struct block_writer *w)
         list[i].number = clause_number(list[i].text);
         s.guesses += is_guess(b);
     }
-    for (struct candidate *e = s.list; e < s.end; e++) {
+    for (struct styled_line *e = s.list; e < s.end; e++) {
         e->sequel = find_sequel(&s, e);
         e->is_refused = is_guess(block_of(&s, e)) &&
                         (is_in_list(&s.d, e->index) || !clause_has_word(e->text));

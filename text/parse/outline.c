@@ -18,6 +18,7 @@
 #define TITLED_BYTES 150   /* A clause whose title runs into its text has so many on average, */
 #define UNTITLED_BYTES 300 /* and the first paragraph of one without a title has so many. */
 #define LETTERED_BYTES 500 /* of a subsection with a letter, on average */
+#define COMPARED_BYTES 32  /* of two titles, to tell whether one repeats the other */
 #define UNTITLED_MIN 5     /* clauses of a run without titles */
 #define NUMBERED_MIN 3     /* headings that are the sections of their document */
 #define LONG_RUN_BYTES 2500
@@ -42,7 +43,7 @@ struct outline {
     struct lead *leads, *end;
     uint32_t prose, headings, declared;
     uint32_t numbered; /* headings with a number of one part and no label */
-    uint32_t weakest; /* level of the guessed headings */
+    uint32_t weakest;  /* level of the guessed headings */
     bool declares_lists;
 };
 
@@ -56,9 +57,8 @@ static struct lead read_lead(const struct outline *o, const struct block *b)
     e.rank = b->kind == BLOCK_HEADING ? b->number : 0;
     e.is_declared = e.rank > 0 && !b->is_guessed;
     const struct clause_number n = clause_number(text);
-    const bool is_caption = e.rank == 0 && b->look == LOOK_LABEL; /* see heading_style.c */
-    if (n.depth == 0 || is_caption ||
-        (n.label.len > 0 && block_marker(text, &(uint32_t){ 0 }) > 0)) {
+    const bool is_aside = e.rank == 0 && b->look == LOOK_LABEL; /* see heading_style.c */
+    if (n.depth == 0 || is_aside || (n.label.len > 0 && block_marker(text, &(uint32_t){ 0 }) > 0)) {
         return e;
     }
     const struct slice words = line_from(text, n.rest);
@@ -165,17 +165,44 @@ static struct lead *link_lead(const struct outline *o, struct lead *e, struct le
     return e;
 }
 
+/* Returns the beginning of what stands behind the number in the lead's block. */
+static struct slice words_of(const struct outline *o, const struct lead *e)
+{
+    const uint32_t begin = e->begin + e->number.rest;
+    const uint32_t len = begin < e->block->end ? e->block->end - begin : 0;
+    return slice_make(o->d.text.data + begin, len < COMPARED_BYTES ? len : COMPARED_BYTES);
+}
+
+static bool says_the_same(const struct outline *o, const struct lead *a, const struct lead *b)
+{
+    return words_of(o, a).len > 0 && slice_equal(words_of(o, a), words_of(o, b));
+}
+
+/* Tells whether a paragraph only repeats a heading near it, as a running header does. */
+static bool is_echo(const struct outline *o, const struct lead *e)
+{
+    const struct lead *at = e - o->leads > LOOK_AHEAD ? e - LOOK_AHEAD : o->leads;
+    for (; e->rank == 0 && at < o->end && at - e < LOOK_AHEAD; at++) {
+        if (at->rank > 0 && clause_is_sibling(&at->number, &e->number) &&
+            last_part(at) == last_part(e) && says_the_same(o, at, e)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* An ordinary list has no numbers such as 3.1, and has short items or little of its document. */
 static bool are_clauses(const struct outline *o, const struct lead *first)
 {
     const struct lead *last = first;
     size_t len = 0, headings = 0, titled = 0, set_off = 0, alone = 0, filled = 0, own_bytes = 0;
-    size_t over_tables = 0;
+    size_t over_tables = 0, repeats = 0;
     for (const struct lead *e = first; e != NULL; last = e, e = e->next, len++) {
         const struct lead *behind = e->next != NULL ? e->next : e + 1;
         const bool has_subclause = e + 1 < o->end && e[1].prose == e->prose && is_within(e + 1, e);
         headings += e->rank > 0;
         alone += e->is_alone;
+        repeats += e != first && says_the_same(o, last, e);
         over_tables += e->block + 1 < o->d.blocks + o->d.blocks_len &&
                        e->block[1].kind == BLOCK_TABLE;
         set_off += e->is_set_off || has_subclause;
@@ -184,6 +211,11 @@ static bool are_clauses(const struct outline *o, const struct lead *first)
         own_bytes += e->number.has_stop ? e->block->end - e->begin : 0;
     }
     const struct clause_number *n = &first->number;
+    const bool is_plain = headings == 0 && n->depth == 1 && n->label.len == 0 && !n->has_stop;
+    if (is_plain &&
+        (2 * repeats >= len || (2 * set_off < len && last->headings > first->headings))) {
+        return false; /* Running footers count the pages, and footnotes count across sections. */
+    }
     const bool has_titles = 2 * titled >= len && 2 * filled >= len;
     if (n->depth > 1) {
         return has_titles && (len > 1 || headings > 0 || n->depth > 2 ||
@@ -248,6 +280,7 @@ static bool find_levels(struct outline *o)
 {
     bool has_news = false;
     for (struct lead *e = o->leads, *open = NULL; e < o->end; e++) {
+        e->number.depth = is_echo(o, e) ? 0 : e->number.depth;
         open = e->number.depth > 0 ? link_lead(o, e, open) : open;
     }
     for (struct lead *e = o->leads, *top = NULL; e < o->end; e++) {

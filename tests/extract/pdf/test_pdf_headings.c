@@ -177,8 +177,9 @@ static void test_a_style_must_recur(void **state)
 {
     (void)state;
     check_outline((struct drawn_page){ .content =
-                      TEXT_IN(B, 20, 50, 770, "(Pumps)") PROSE(750) BOLD(50, 720, "Seals") PROSE(700)
-                      LARGE(660, "Pressure in bar") PROSE(630) BOLD(50, 600, "FAQ") PROSE(580) },
+                      TEXT_IN(B, 20, 50, 770, "(Pumps)") PROSE(750) BOLD(50, 720, "Seals")
+                      PROSE(700) LARGE(660, "Pressure in bar") PROSE(630) BOLD(50, 600, "FAQ")
+                      PROSE(580) },
                   "1Pumps|3Seals|3FAQ|");
 }
 
@@ -199,6 +200,17 @@ static void test_a_number_is_evidence_in_any_font(void **state)
                       BOLD(50, 670, "1.1 Rings") PROSE(650) TEXT_IN(F, 14, 50, 620, "(2 Valves)")
                       PROSE(600) },
                   "1Pumps|21 Seals|31.1 Rings|22 Valves|");
+}
+
+#define FOOTNOTE(y, text) TEXT_IN(F, 8, 50, y, "(" text ")")
+
+static void test_footnotes_are_no_clauses(void **state)
+{
+    (void)state;
+    check_outline((struct drawn_page){ .content =
+                      LARGE(760, "Seals") PROSE(740) FOOTNOTE(700, "1 Miller and Stone.") PROSE(660)
+                      FOOTNOTE(620, "2 Harbour Office.") PROSE(580) },
+                  "1Seals|");
 }
 
 #define CHART(y, title, below) BOLD(50, y, title) PROSE(below)
@@ -243,6 +255,7 @@ int main(void)
         cmocka_unit_test(test_a_style_must_recur),
         cmocka_unit_test(test_a_heading_has_a_word),
         cmocka_unit_test(test_a_number_is_evidence_in_any_font),
+        cmocka_unit_test(test_footnotes_are_no_clauses),
         cmocka_unit_test(test_captions_count_on_across_sections),
         cmocka_unit_test(test_a_word_may_precede_the_number_of_a_bookmark),
     };
