@@ -60,6 +60,11 @@ void epub_page__append(struct slice page, html_sheet_finder *find, void *arg, st
             const char *end = memmem(rest.data, rest.len, "-->", 3);
             size_t len = end == NULL ? rest.len : (size_t)(end + 3 - rest.data);
             rest = line_from(rest, len);
+        } else if (slice_begins(rest, "<![CDATA[")) { /* What looks like a tag in it is none. */
+            const char *end = memmem(rest.data, rest.len, "]]>", 3);
+            size_t len = end == NULL ? rest.len : (size_t)(end + 3 - rest.data);
+            buf_append(out, rest.data, len);
+            rest = line_from(rest, len);
         } else if (rest.len > 0) {
             size_t len = html_scan__tag_len(rest);
             append_tag(slice_make(rest.data, len), out);

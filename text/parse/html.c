@@ -1,5 +1,7 @@
 #include "text/parse/html.h"
 
+#include "base/scope.h"
+#include "text/parse/html_cdata.h"
 #include "text/styled.h"
 
 #include <strings.h>
@@ -240,6 +242,9 @@ static enum shoal_err walk(const GumboNode *content, const struct found *found,
 enum shoal_err html_put(struct slice source, bool is_whole, struct block_writer *o,
                         struct errbuf *why)
 {
+    SCOPED(buf_release) struct buf escaped = buf_make(RAW_BYTES_MAX);
+    source = html_cdata__escape(source, &escaped);
+    TRY(escaped.failed);
     struct parse_heap heap;
     struct html_hosts hosts = { .len = 0 };
     struct found found = { .is_whole = is_whole, .hosts = &hosts };
