@@ -81,7 +81,11 @@ enum shoal_err kind__csv(struct slice bytes, struct markup *out, struct errbuf *
                memchr(bytes.data, '\0', bytes.len) == NULL) {
         rc = put_column(&c, out);
     } else {
-        markup_lines(out, bytes); /* Its lines have no common form. */
+        if (lines_count_ends(line_trim(bytes)) > 0) {
+            markup_warn(out, "its lines have no common separator, and are read as text, not as a "
+                             "table");
+        }
+        markup_lines(out, bytes);
     }
     if (rc == SHOAL_ETOOBIG) {
         err_set(why, rc, "line %u has more than %d columns", c.line, CSV_COLUMNS_MAX);

@@ -5,11 +5,14 @@
  * own, or the rows of a table if all are flat (json_table.h).
  *
  * A value longer than PARSE_BYTES_MAX is taken apart without being parsed, so that memory does not
- * grow with the file. What is no JSON, such as settings with comments, keeps its lines. */
+ * grow with the file. What is no JSON, such as settings with comments, keeps its lines, with a
+ * warning. */
 #include "base/json/json.h"
 #include "base/buf.h"
 #include "base/scan.h"
+#include "base/scope.h"
 #include "extract/data/json_table.h"
+#include "extract/encoding.h"
 #include "extract/kind.h"
 
 #include <inttypes.h>
@@ -303,6 +306,19 @@ static bool next_element(struct slice *rest, struct slice *key, struct slice *el
     return len > 0;
 }
 
+/* Keeps what does not parse. */
+static void put_invalid(struct markup *out, struct slice text)
+{
+    markup_warn(out, "some of it is not valid JSON, and is read as lines of text, not as records");
+    markup_lines(out, text);
+}
+
+/* Returns whether no more than the closing bracket follows the elements that were taken. */
+static bool is_closed(struct slice rest)
+{
+    return slice_is(line_trim(rest), "]") || slice_is(line_trim(rest), "}");
+}
+
 /* Counts the lines up to a place behind the last one. */
 static void go_to(struct text_lines *place, const char *where)
 {
@@ -333,7 +349,7 @@ static bool pass_records(struct json_parts *w, struct slice text, struct text_li
         }
         json_free(doc);
     }
-    return is_flat;
+    return is_flat && (text.data[0] != '[' || is_closed(l.rest));
 }
 
 static bool put_table(struct json_parts *w, struct slice text, struct slice name,
@@ -370,6 +386,9 @@ static void put_elements(struct json_parts *w, struct slice text, struct slice n
     while (markup_is_wanted(w->out) && next_element(&rest, &key, &element)) {
         put_text(w, element, key, place, level);
     }
+    if (!is_closed(rest)) {
+        put_invalid(w->out, rest);
+    }
 }
 
 static void put_text(struct json_parts *w, struct slice text, struct slice name,
@@ -386,7 +405,7 @@ static void put_text(struct json_parts *w, struct slice text, struct slice name,
     } else if (text.len <= PARSE_BYTES_MAX && json_parse(text, &doc, NULL) == SHOAL_OK) {
         put_value(w, json_root(doc), name, level);
     } else {
-        markup_lines(w->out, text);
+        put_invalid(w->out, text);
     }
     json_free(doc);
 }
@@ -417,21 +436,65 @@ static void put_json_lines(struct json_parts *w, struct slice bytes)
         if (json_parse(lines.line, &doc, NULL) == SHOAL_OK) {
             put_value(w, json_root(doc), slice_make("", 0), 1);
         } else {
-            markup_lines(w->out, lines.line);
+            put_invalid(w->out, lines.line);
         }
         json_free(doc);
     }
 }
 
-enum shoal_err kind__json(struct slice bytes, struct markup *out, struct errbuf *why)
+/* Python writes NaN and Infinity, which JSON lacks. NaN is how data sets write a missing number,
+ * so it becomes null. Infinity becomes a text, which no sum passes over. Returns the text itself if
+ * it has neither. */
+static struct slice with_valid_numbers(struct slice text, struct buf *room)
 {
+    static const struct {
+        const char *written, *valid;
+    } words[] = { { "NaN", "null" },
+                  { "Infinity", "\"Infinity\"" },
+                  { "-Infinity", "\"-Infinity\"" } };
+    size_t copied = 0;
+    bool in_string = false;
+    if (!slice_contains(text, "NaN") && !slice_contains(text, "Infinity")) {
+        return text;
+    }
+    for (size_t i = 0; i < text.len; i++) {
+        const char c = text.data[i];
+        i += in_string && c == '\\';
+        in_string = c != '\n' && in_string != (c == '"');
+        for (size_t k = 0; !in_string && k < sizeof(words) / sizeof(words[0]); k++) {
+            if (c == words[k].written[0] && slice_begins(line_from(text, i), words[k].written)) {
+                (void)buf_append(room, text.data + copied, i - copied);
+                (void)buf_append_str(room, words[k].valid);
+                copied = i + strlen(words[k].written);
+                i = copied - 1;
+            }
+        }
+    }
+    if (copied == 0) {
+        return text;
+    }
+    (void)buf_append_slice(room, line_from(text, copied));
+    return buf_slice(room);
+}
+
+enum shoal_err kind__json(struct slice written, struct markup *out, struct errbuf *why)
+{
+    SCOPED(buf_release) struct buf room = buf_make(ENCODING_TEXT_BYTES_MAX);
+    const struct slice bytes = with_valid_numbers(written, &room);
+    TRY(room.failed);
     struct json_parts w = { .out = out };
     struct slice text = line_trim(bytes);
     struct slice first = line_trim(lines_peek(&(struct text_lines){ .rest = text }));
     bool is_large = text.len > PARSE_BYTES_MAX;
     bool has_lines = first.len < text.len && first.len <= PARSE_BYTES_MAX && is_json(first);
     if (text.len == 0 || (!has_lines && !is_large && !is_json(text))) {
-        return kind__source(bytes, out, why);
+        if (text.len > 0) {
+            markup_warn(out, "it is not valid JSON, and is read as lines of text, not as records");
+        }
+        return kind__source(written, out, why);
+    }
+    if (room.len > 0) {
+        markup_warn(out, "JSON has no NaN or Infinity: NaN is read as null, and Infinity as text");
     }
     buf_init(&w.lines, 2 * PARSE_BYTES_MAX);
     buf_init(&w.path, PATH_BYTES_MAX);

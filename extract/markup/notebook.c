@@ -134,6 +134,7 @@ enum shoal_err kind__notebook(struct slice bytes, struct markup *out, struct err
     }
     if (!find_cells(json_root(doc), &cells)) {
         json_free(doc);
+        markup_warn(out, "it has no cells of a notebook, and is read as JSON");
         return kind__json(bytes, out, why);
     }
     buf_init(&text, TEXT_BYTES_MAX);

@@ -21,6 +21,39 @@ static void test_records(void **state)
     check_converted("a.json", SLICE_LIT(""), "<title>a.json</title>\n");
 }
 
+static void check_warned(const char *name, struct slice bytes, const char *words,
+                         const char *warning)
+{
+    struct converted c;
+    assert_int_equal(convert(&c, name, NULL, bytes), SHOAL_OK);
+    if (count_words(&c, words) != 1 || strstr(c.warnings, warning) == NULL) {
+        fail_msg("%s gives\n%.500s\n%s", name, buf_cstr(&c.text), c.warnings);
+    }
+    buf_release(&c.text);
+}
+
+static void test_numbers_of_python_leave_a_table(void **state)
+{
+    (void)state;
+    check_warned("a.json", SLICE_LIT("[{\"a\": \"\\\"NaN\", \"b\": NaN}, {\"a\": 1, \"b\": 2}]"),
+                 "<td>&quot;NaN\n<tr><td>1<td>2", "NaN is read as null");
+    check_warned("a.jsonl", SLICE_LIT("{\"a\": 1, \"b\": -Infinity}\n{\"a\": 2, \"b\": 3}\n"),
+                 "<td>1<td>-Infinity\n", "Infinity as text");
+}
+
+static void test_another_reader_is_named_in_a_warning(void **state)
+{
+    (void)state;
+    struct buf text = buf_make(8u << 20);
+    check_warned("a.json", SLICE_LIT("{\"a\": NaN,}"), "NaN,}", "it is not valid JSON");
+    check_warned("a.jsonl", SLICE_LIT("{\"a\": 1}\n{cut\n"), "{cut", "some of it is not valid");
+    check_warned("a.ipynb", SLICE_LIT("{\"a\": 1}"), "a: 1", "is read as JSON");
+    check_warned("a.csv", SLICE_LIT("a,b\nc\nd\ne\nf\n"), "a,b", "not as a table");
+    buf_printf(&text, "[{\"a\": 1, \"b\": 2}, {\"a\": 1, \"b\": 2}]%*s[\"behind\"]", 5 << 20, "");
+    check_warned("a.json", buf_slice(&text), "behind", "some of it is not valid");
+    buf_release(&text);
+}
+
 static void test_large_members_have_headings(void **state)
 {
     (void)state;
@@ -106,6 +139,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_records),
+        cmocka_unit_test(test_numbers_of_python_leave_a_table),
+        cmocka_unit_test(test_another_reader_is_named_in_a_warning),
         cmocka_unit_test(test_large_members_have_headings),
         cmocka_unit_test(test_beyond_what_is_parsed),
         cmocka_unit_test(test_notebook),
