@@ -351,6 +351,8 @@ struct shoal_ingest {
     /* All files get them, also those that have not changed. The other fields of their metadata
      * stay. */
     struct shoal_labels labels;
+    /* Of files that are not UTF-8 and declare no encoding, such as "cp850"; NULL: it is guessed. */
+    const char *encoding;
 };
 
 struct shoal_ingested {
@@ -440,6 +442,7 @@ struct shoal_add {
     size_t len;
     const char *shard_key; /* digits mean a number, unless a backslash begins them; NULL: none */
     uint32_t flags;        /* enum shoal_ingest_flag, or-ed */
+    const char *encoding;  /* as in struct shoal_ingest */
 };
 
 /* Stores documents in the place of those with their ids, and makes the collection when it is not
@@ -528,6 +531,7 @@ struct shoal_mirror {
     bool allow_empty;              /* Without any record the whole set is deleted. */
     const char *shard_key;         /* as in struct shoal_add */
     uint32_t flags;                /* enum shoal_ingest_flag, or-ed */
+    const char *encoding;          /* as in struct shoal_ingest */
 };
 
 struct shoal_mirrored {

@@ -85,7 +85,7 @@ set_target_properties(Shoal::lmdb PROPERTIES
     INTERFACE_INCLUDE_DIRECTORIES "${SHOAL_LMDB_DIR}/include"
     INTERFACE_LINK_LIBRARIES Threads::Threads)
 set(_libraries OpenBlas Microhttpd Gnutls Deflate Zstd Simdjson Xxhash Utf8proc
-    Stemmer Curl Hiredis Faiss Nng Nghttp2)
+    Uchardet Stemmer Curl Hiredis Faiss Nng Nghttp2)
 if(NOT SHOAL_CORE)
     list(APPEND _libraries Sqlite CmarkExtensions Cmark Gumbo Expat Minizip Pdfium Llama Edit)
 endif()
@@ -124,9 +124,9 @@ function(shoal_face crate)
 endfunction()
 
 shoal_face(raft)
+shoal_face(encoding)
 if(NOT SHOAL_CORE)
     shoal_face(parquet zstd)
-    shoal_face(encoding)
     shoal_face(compound)
     shoal_face(mime)
     shoal_face(regex)

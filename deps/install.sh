@@ -21,7 +21,7 @@ missing() {
         [ "${SHOAL_PARQUET:-ON}" = OFF ] || steps+=("face parquet")
     fi
     steps+=("face mime" "face encoding" "face compound" "face regex" pdfium qdrant)
-    [ "$SHOAL_CORE" = OFF ] || steps=(native "face raft" lmdb qdrant)
+    [ "$SHOAL_CORE" = OFF ] || steps=(native "face raft" "face encoding" lmdb qdrant)
     for step in "${steps[@]}"; do
         # shellcheck disable=SC2086 # a script and its word
         set -- $step

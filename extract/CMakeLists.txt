@@ -19,9 +19,9 @@ target_link_libraries(shoal_extract_pool PRIVATE shoal_flags PUBLIC shoal_extrac
 
 add_library(shoal_extract_kinds STATIC ${converters})
 shoal_optimise(shoal_extract_kinds COLD)
-shoal_hot_files(code/definitions.c code/syntax.c encoding.c)
+shoal_hot_files(code/definitions.c code/syntax.c)
 target_link_libraries(shoal_extract_kinds
-    PRIVATE shoal_flags Shoal::encoding_face Shoal::deflate Shoal::expat Shoal::minizip Shoal::pdfium
+    PRIVATE shoal_flags Shoal::deflate Shoal::expat Shoal::minizip Shoal::pdfium
         Shoal::compound_face Shoal::mime_face Shoal::utf8proc ${CMAKE_DL_LIBS}
     PUBLIC shoal_extract_pool shoal_text_parse)
 

@@ -100,13 +100,14 @@ enum shoal_err child__start(const char *mode, const struct extract_source *sourc
                             struct extract_child *out, struct errbuf *why)
 {
     char program[PATH_MAX];
-    char *arguments[] = { program, (char *)mode, NULL, NULL, NULL, NULL };
+    char *arguments[] = { program, (char *)mode, NULL, NULL, NULL, NULL, NULL };
     int ends[2];
     TRY(sibling_find(&shoal_extract, program, sizeof(program), why));
     if (source != NULL) {
         arguments[2] = (char *)(source->name != NULL ? source->name : "");
         arguments[3] = (char *)(source->type != NULL ? source->type : "");
         arguments[4] = (char *)extract_ocr(source->ocr);
+        arguments[5] = (char *)(source->encoding != NULL ? source->encoding : "");
     }
     /* Writing to a socket, unlike to a pipe, can be done without the risk of SIGPIPE. */
     if ((source != NULL ? pipe2(ends, O_CLOEXEC)

@@ -4,6 +4,7 @@
 
 #include "base/buf.h"
 #include "base/disk.h"
+#include "base/encoding.h"
 #include "base/scan.h"
 #include "base/wait.h"
 #include "extract/child.h"
@@ -207,8 +208,9 @@ static bool print_request(const struct extract_source *source, struct buf *out)
     const size_t size = (size_t)info.st_size;
     buf_reset(out);
     (void)buf_append(out, &head, sizeof(head));
-    (void)buf_printf(out, "%s%c%s%c", source->name != NULL ? source->name : "", '\0',
-                     extract_ocr(source->ocr), '\0');
+    (void)buf_printf(out, "%s%c%s%c%s%c", source->name != NULL ? source->name : "", '\0',
+                     extract_ocr(source->ocr), '\0',
+                     source->encoding != NULL ? source->encoding : "", '\0');
     if (out->failed != SHOAL_OK || buf_reserve(out, size) != SHOAL_OK ||
         pread(source->fd, out->data + out->len, size, 0) != info.st_size) {
         return false;
@@ -256,6 +258,7 @@ enum shoal_err extract_session_file(struct extract_session *s, const struct extr
 {
     assert(source->fd >= 0 && take != NULL);
     enum shoal_err rc = extract_check_ocr(extract_ocr(source->ocr), why);
+    rc = rc == SHOAL_OK ? encoding_check(source->encoding, why) : rc;
     if (rc != SHOAL_OK) {
         return rc;
     }

@@ -50,6 +50,9 @@ struct extract_source {
     const char *type; /* media type, when somebody declared one; NULL: not known */
     const char
         *ocr; /* "auto", "off", or languages as Tesseract names them: "deu+eng"; may be NULL */
+    /* Takes the place of the guess for text that is not UTF-8, and has no mark or declaration. It
+     * may be NULL. */
+    const char *encoding;
     /* Is told before OCR reads its `page`th page of at most `pages`, with the `arg` of
      * extract_file(). It may be NULL. False cancels. With it the time up to the deadline begins
      * anew at each such page. */
@@ -78,8 +81,8 @@ struct extract_part {
  * SHOAL_EUNSUPPORTED this is no document (`why` names what the file seems to be, and what is
  * taken); SHOAL_EPARSE it is one that cannot be read: damaged, a scan without text, of an old
  * program; SHOAL_EDENIED needs a password; SHOAL_ETOOBIG over a bound; SHOAL_ETIMEOUT;
- * SHOAL_EUNAVAILABLE the program shoal-extract is missing; SHOAL_EINVAL the setting of OCR;
- * SHOAL_EIO, SHOAL_ENOMEM. After a failure some parts may have been handed out. */
+ * SHOAL_EUNAVAILABLE the program shoal-extract is missing; SHOAL_EINVAL the setting of OCR or the
+ * encoding; SHOAL_EIO, SHOAL_ENOMEM. After a failure some parts may have been handed out. */
 SHOAL_MUST_CHECK enum shoal_err extract_file(
     const struct extract_source *source, const struct clock *clock, uint64_t deadline_ns,
     enum shoal_err (*take)(void *arg, const struct extract_part *part, struct errbuf *why),

@@ -100,9 +100,11 @@ static enum shoal_err refuse(struct slice bytes, const char *name, struct errbuf
 #define KIND_NAME(name, ...) ", " name
     static const char names[] = KIND_LIST(KIND_NAME);
     const char *foreign = foreign_name(bytes);
+    const char *remedy = foreign == NULL ? "; for UTF-16 or UTF-32 without a mark, use --encoding"
+                                         : "";
     foreign = foreign == NULL ? "no text" : foreign;
     if (find_name(name) != NULL) {
-        return err_set(why, SHOAL_EPARSE, "this is %s, whatever its name says", foreign);
+        return err_set(why, SHOAL_EPARSE, "this is %s, whatever its name says%s", foreign, remedy);
     }
     return err_set(why, SHOAL_EUNSUPPORTED, "this is %s; Shoal reads%s", foreign, names + 1);
 }
@@ -142,7 +144,11 @@ static enum shoal_err convert_text(struct slice bytes, const char *type, struct 
         return refuse(bytes, markup_name(out), why); /* so short that it could pass for text */
     }
     buf_init(&room, ENCODING_TEXT_BYTES_MAX);
-    enum shoal_err rc = encoding_decode(bytes, charset_of(type), &room, &text, &reason);
+    const struct file_kind *named = find_name(markup_name(out));
+    const bool is_source = named != NULL ? named->convert == kind__source : kind__is_source(bytes);
+    struct slice declared = charset_of(type);
+    declared = declared.len == 0 && is_source ? encoding_of_source(bytes) : declared;
+    enum shoal_err rc = encoding_read(out, bytes, declared, &room, &text, &reason);
     if (rc == SHOAL_EUNSUPPORTED) {
         rc = refuse(bytes, markup_name(out), why);
     } else if (rc != SHOAL_OK) {

@@ -32,11 +32,12 @@ static bool is_left_out(const char *path)
 static const char *decode_name(const char *path, struct buf *out)
 {
     struct buf room;
-    struct slice text = slice_from_str(path);
+    struct decoded_text name;
+    const struct encoding_labels labels = { .declared = { SLICE_LIT("cp850") } };
     buf_init(&room, NAME_BYTES_MAX);
     buf_reset(out);
-    if (encoding_decode(text, SLICE_LIT("cp850"), &room, &text, NULL) == SHOAL_OK) {
-        buf_append_slice(out, text);
+    if (encoding_decode(slice_from_str(path), &labels, &room, &name, NULL) == SHOAL_OK) {
+        buf_append_slice(out, name.text);
     }
     buf_release(&room);
     return buf_cstr(out);

@@ -1,10 +1,11 @@
 /* shoal-extract: the text of one file, read by a process without rights.
  *
- *     shoal-extract FILE           prints it, for people
- *     --parts=3 NAME TYPE OCR      for extract_file(): the file is the standard input, and the
+ *     [--encoding NAME] FILE       prints it, for people
+ *     --parts=4 NAME TYPE OCR ENCODING
+ *                                  for extract_file(): the file is the standard input, and the
  *                                  messages of pipe.h are the standard output
- *     --parts-by-ocr=3 ..          the same with Tesseract
- *     --many-parts=2               for session.h: the same for one text after the other
+ *     --parts-by-ocr=4 ..          the same with Tesseract
+ *     --many-parts=3               for session.h: the same for one text after the other
  *     --page=1 NUMBER ..           for extract_page(), likewise
  *     --languages=1                for extract_languages()
  *     --parse=5                    for parser/pool.h: parses and chunks batches of texts
@@ -18,6 +19,7 @@
 #include "extract/child.h"
 #include "extract/conversion.h"
 #include "extract/converted/converted.h"
+#include "extract/encoding.h"
 #include "extract/extract.h"
 #include "extract/kind.h"
 #include "extract/markup.h"
@@ -58,6 +60,7 @@ struct extract_job {
     const char *name;
     const char *type;
     const char *ocr; /* its setting */
+    const char *encoding; /* as in struct extract_source; may be empty */
     bool loads_ocr;
     bool for_people;
     uint32_t *printed; /* for people: the parts so far, also those of an earlier process */
@@ -92,6 +95,7 @@ static enum shoal_err send_reading(struct extract_job *job, const struct extract
     const struct slice warnings = last->warnings;
     const struct pipe_head head = { .kind = PIPE_READER, .code = last->pages };
     ocr_print_reader(reader);
+    encoding_print_reader(reader);
     const enum shoal_err rc = pipe__write(STDOUT_FILENO, head, slice_from_str(reader), &job->why);
     return rc != SHOAL_OK || warnings.len == 0
                ? rc
@@ -166,6 +170,7 @@ static enum shoal_err map_file(struct extract_job *job, struct slice *out)
 
 static enum shoal_err convert(struct extract_job *job, struct slice bytes)
 {
+    encoding_setup(job->encoding);
     struct markup *markup = markup_new(job->name, take, job);
     if (markup == NULL) {
         return SHOAL_ENOMEM;
@@ -223,13 +228,14 @@ static int print_file(struct extract_job *job)
 }
 
 /* A child reads the file. If it needs OCR, this process still has the rights to load that. */
-static int run_for_people(const char *path)
+static int run_for_people(const char *path, const char *encoding)
 {
     int status = 0;
     struct extract_job job = {
-        .name = path, .type = "", .ocr = extract_ocr(NULL), .for_people = true
+        .name = path, .type = "", .ocr = extract_ocr(NULL), .encoding = encoding, .for_people = true
     };
-    if (extract_check_ocr(job.ocr, &job.why) != SHOAL_OK) {
+    if (extract_check_ocr(job.ocr, &job.why) != SHOAL_OK ||
+        encoding_check(encoding, &job.why) != SHOAL_OK) {
         return complain(&job, SHOAL_EINVAL);
     }
     job.printed = mmap(NULL, sizeof(*job.printed), PROT_READ | PROT_WRITE,
@@ -262,6 +268,7 @@ static int run_for_parent(char **argv)
     struct extract_job job = { .name = argv[2],
                                .type = argv[3],
                                .ocr = argv[4],
+                               .encoding = argv[5],
                                .loads_ocr = strcmp(argv[1], PIPE_VERSION_OCR) == 0,
                                .fd = STDIN_FILENO };
     if (!follow_parent()) {
@@ -301,9 +308,10 @@ static int run_session(void)
     while (rc == SHOAL_OK && pipe__read(STDIN_FILENO, NULL, 0, &head, &file, NULL) == SHOAL_OK &&
            buf_cstr(&file) != NULL) {
         struct extract_job job = { .name = file.data, .type = "", .text_bytes_left = TEXT_BYTES };
-        const struct slice rest = line_from(buf_slice(&file), strlen(job.name) + 1);
-        job.ocr = rest.data;
-        const enum shoal_err read = convert_text(&job, line_from(rest, strlen(job.ocr) + 1));
+        struct slice rest = line_from(buf_slice(&file), strlen(job.name) + 1);
+        job.ocr = line_take(&rest, '\0').data;
+        job.encoding = line_take(&rest, '\0').data;
+        const enum shoal_err read = convert_text(&job, rest);
         send_head((struct pipe_head){ .kind = PIPE_END, .code = read, .flag = is_complete });
     }
     buf_release(&file);
@@ -364,11 +372,11 @@ int main(int argc, char **argv)
     if (argc > 1 && argv[1][0] == '-') {
         closefrom(STDERR_FILENO + 1);
     }
-    if (argc == 5 &&
+    if (argc == 6 &&
         (strcmp(argv[1], PIPE_VERSION) == 0 || strcmp(argv[1], PIPE_VERSION_OCR) == 0)) {
         return run_for_parent(argv);
     }
-    if (argc == 5 && strcmp(argv[1], PIPE_VERSION_PAGE) == 0) {
+    if (argc == 6 && strcmp(argv[1], PIPE_VERSION_PAGE) == 0) {
         return send_page(argv[2]);
     }
     if (argc == 2 && strcmp(argv[1], PIPE_VERSION_LANGUAGES) == 0) {
@@ -381,8 +389,12 @@ int main(int argc, char **argv)
         return parser_worker__run() == SHOAL_OK ? EXIT_SUCCESS : EXIT_FAILURE;
     }
     if (argc == 2 && argv[1][0] != '-') {
-        return run_for_people(argv[1]);
+        return run_for_people(argv[1], NULL);
     }
-    fprintf(stderr, "usage: shoal-extract FILE    prints the text of a document\n");
+    if (argc == 4 && strcmp(argv[1], "--encoding") == 0) {
+        return run_for_people(argv[3], argv[2]);
+    }
+    fprintf(stderr,
+            "usage: shoal-extract [--encoding NAME] FILE    prints the text of a document\n");
     return USAGE_EXIT_CODE;
 }

@@ -17,14 +17,15 @@
 #include <stdint.h>
 
 /* The first argument of shoal-extract; another number for other messages. */
-#define PIPE_VERSION "--parts=3"
-#define PIPE_VERSION_OCR "--parts-by-ocr=3"
-#define PIPE_VERSION_SESSION "--many-parts=2"
+#define PIPE_VERSION "--parts=4"
+#define PIPE_VERSION_OCR "--parts-by-ocr=4"
+#define PIPE_VERSION_SESSION "--many-parts=3"
 #define PIPE_VERSION_PAGE "--page=1"
 #define PIPE_VERSION_LANGUAGES "--languages=1"
 #define PIPE_VERSION_WORKER "--parse=5"
 
-/* A session gets each file as a PIPE_BATCH: its name, NUL, the setting of OCR, NUL, its bytes. */
+/* A session gets each file as a PIPE_BATCH: its name, the setting of OCR and the encoding, each
+ * with a NUL, and its bytes. */
 #define PIPE_SESSION_FILE_MAX (1u << 20)
 #define PIPE_SESSION_MESSAGE_MAX (2 * PIPE_SESSION_FILE_MAX)
 

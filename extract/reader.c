@@ -31,6 +31,14 @@ bool reader_is_outdated(const char *reader, const char *ocr)
            (former.len > 0 && names_languages && !slice_is(former, ocr));
 }
 
+bool reader_changes_encoding(const char *reader, const char *encoding)
+{
+    const struct slice former = value_of(reader, READER_ENCODING);
+    return encoding != NULL &&
+           (value_of(reader, READER_GUESSED).len > 0 ||
+            (former.len > 0 && (former.len != strlen(encoding) || !line_begins(former, encoding))));
+}
+
 bool reader_has_all_scans(const char *reader, const char *ocr)
 {
     return value_of(reader, " ocr=").len > 0 && strcmp(ocr, EXTRACT_OCR_OFF) != 0 &&

@@ -3,7 +3,7 @@
 #include "base/glob.h"
 #include "base/scan.h"
 #include "base/scope.h"
-#include "extract/encoding.h"
+#include "text/ignore_text.h"
 
 #define FILE_BYTES_MAX (1U << 20)
 #define ALL_BYTES_MAX (64U << 20)
@@ -20,10 +20,9 @@ static enum shoal_err read_lines(struct zip *zip, size_t number, struct arena *a
                                  struct slice *out, struct errbuf *why)
 {
     SCOPED(buf_release) struct buf bytes = buf_make(FILE_BYTES_MAX);
-    SCOPED(buf_release) struct buf room = buf_make(ALL_BYTES_MAX);
-    struct slice text;
+    SCOPED(buf_release) struct buf text = buf_make(IGNORE_TEXT_BYTES_MAX);
     TRY(zip__read_at(zip, number, &bytes, why));
-    TRY(encoding_decode(buf_slice(&bytes), SLICE_LIT(""), &room, &text, why));
+    TRY(ignore_text_decode(buf_slice(&bytes), &text, why));
     TRY_ALLOC(out->data = arena_strndup(arena, text.len == 0 ? "" : text.data, text.len));
     out->len = text.len;
     return SHOAL_OK;

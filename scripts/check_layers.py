@@ -64,6 +64,7 @@ PARSERS = ("text/parse/", "extract/parser/worker.c", "extract/markup.", "extract
 THIRD_PARTY = {
     "simdjson": "base",
     "xxh": "base",
+    "uchardet/": "base",
     "faiss/": "index",
     "cblas.h": "index",
     "omp.h": "index",

@@ -1,3 +1,4 @@
+#include "base/encoding.h"
 #include "base/err_cause.h"
 #include "sync/follower_private.h"
 
@@ -397,7 +398,9 @@ static uint64_t stamps_key(const struct follower_config *c)
     struct stat program;
     const char *ocr = extract_ocr(c->ocr);
     const uint64_t built = stat("/proc/self/exe", &program) == 0 ? files_version(&program) : 0;
-    return hash64_seeded(ocr, strlen(ocr), built + c->file_bytes_max);
+    const struct slice encoding = slice_from_str(c->encoding);
+    return hash64_seeded(ocr, strlen(ocr),
+                         hash64_seeded(encoding.data, encoding.len, built + c->file_bytes_max));
 }
 
 void follower__load_stamps(struct follower *f)
@@ -476,6 +479,7 @@ enum shoal_err follower__new(const struct follower_config *config, struct follow
     assert(config->roots_len == 1 || config->origin == NULL);
     *out = NULL;
     enum shoal_err rc = extract_check_ocr(extract_ocr(config->ocr), why);
+    rc = rc == SHOAL_OK ? encoding_check(config->encoding, why) : rc;
     if (rc != SHOAL_OK) {
         return rc;
     }

@@ -48,7 +48,7 @@ struct follower_config {
     const struct ingest_config *pass; /* Only an ingest sets it. */
     struct origin *origin;            /* NULL: the roots are local */
     const char *include, *exclude;    /* as in selection.h; may be NULL */
-    const char *ocr;                  /* as in struct extract_source */
+    const char *ocr, *encoding;       /* as in struct extract_source */
     const char *stamps_path;          /* a cache file in a folder that exists; NULL: none is kept */
     const char *scratch_dir;          /* for what is fetched; NULL: /tmp */
     uint64_t file_bytes_max;          /* A larger file is a failure. 0: no limit. */

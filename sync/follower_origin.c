@@ -9,7 +9,7 @@
 #include "base/mem.h"
 #include "base/scan.h"
 #include "base/scope.h"
-#include "sync/ignore_text.h"
+#include "text/ignore_text.h"
 
 #include <ctype.h>
 #include <errno.h>

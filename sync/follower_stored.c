@@ -67,7 +67,7 @@ bool follower__is_read_better(struct follower *f, struct json_value document)
     const struct slice id = json_string_or(document, "id", "");
     const struct slice mark = conversions_find(&f->conversions, f->config.store, id, id,
                                                json_u64_or(document, "size", 0));
-    if (reader_is_outdated(reader, ocr) ||
+    if (reader_is_outdated(reader, ocr) || reader_changes_encoding(reader, f->config.encoding) ||
         memmem(reader, strlen(reader), mark.data, mark.len) == NULL) {
         return true;
     }

@@ -176,6 +176,7 @@ static bool send_as(struct follower_worker *w, struct ingest_file *file, enum se
                             file->bytes <= STORE_ORIGINAL_BYTES_MAX;
     const bool keeps = c->keep_originals && kind != SEND_DRAFT;
     const struct read_options options = { .ocr = kind == SEND_DRAFT ? EXTRACT_OCR_OFF : c->ocr,
+                                          .encoding = c->encoding,
                                           .keep_originals = keeps && !is_in_bulk,
                                           .kind = kind,
                                           .session = &w->session };

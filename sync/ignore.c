@@ -3,8 +3,8 @@
 #include "base/glob.h"
 #include "base/scan.h"
 #include "base/scope.h"
-#include "sync/ignore_text.h"
 #include "sync/regular_file.h"
+#include "text/ignore_text.h"
 
 void ignore_init(struct ignore_list *list)
 {

@@ -108,6 +108,7 @@ static enum shoal_err open_follower(struct ingest *in, struct errbuf *why)
                                             .include = c->include,
                                             .exclude = c->exclude,
                                             .ocr = c->ocr,
+                                            .encoding = c->encoding,
                                             .keep_originals = c->keep_originals,
                                             .follows_links = true };
     return follower__new(&config, &in->follower, why);

@@ -28,7 +28,7 @@ struct ingest_config {
     size_t paths_len;
     const char *input_name;        /* of standard input, which "-" means; NULL: "-" is a path */
     const char *include, *exclude; /* as in selection.h; may be NULL */
-    const char *ocr;               /* as in struct extract_source */
+    const char *ocr, *encoding;    /* as in struct extract_source */
     const char *readers;           /* of all the files, as JSON; NULL: those that are stored stay */
     const char *metadata;          /* a JSON object whose fields all files get; may be NULL */
     /* These two need `sync`, and one folder as the only path. They may be NULL. */

@@ -103,6 +103,7 @@ static enum shoal_err on_part(void *arg, const struct extract_part *part, struct
     struct send_text text = { .file = r->file,
                               .kind = r->options.kind,
                               .ocr = extract_ocr(r->options.ocr),
+                              .encoding = r->options.encoding,
                               .type = part->type,
                               .name = r->name,
                               .keeps_text = r->options.keep_originals,
@@ -168,6 +169,7 @@ static enum shoal_err send_file(struct file_reading *r, struct errbuf *why)
                                            .name = slash == NULL ? r->file->name : slash + 1,
                                            .type = r->options.type,
                                            .ocr = r->options.ocr,
+                                           .encoding = r->options.encoding,
                                            .on_scan = on_scan,
                                            .is_canceled = is_canceled };
     if (r->file->changed_ns != files_changed_ns(r->before)) {

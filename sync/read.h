@@ -18,7 +18,7 @@ SHOAL_MUST_CHECK enum shoal_err read_hash(int fd, char hash[17], struct ingest_r
                                           struct errbuf *why);
 
 struct read_options {
-    const char *ocr, *type; /* as in struct extract_source */
+    const char *ocr, *type, *encoding; /* as in struct extract_source */
     bool keep_originals;
     enum send_kind kind;
     struct extract_session *session; /* If it stops at a scan, the file gets `needs_ocr`. */

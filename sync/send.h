@@ -48,6 +48,7 @@ struct send_text {
     enum send_kind kind;
     const char *ocr;  /* the setting; outlives the sender */
     const char *type; /* likewise */
+    const char *encoding; /* likewise; may be NULL */
     struct buf text;
     struct buf warnings; /* these two as in struct extract_part */
     struct buf reader;

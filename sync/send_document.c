@@ -45,6 +45,7 @@ void sender__put_document(struct json_writer *w, const struct send_text *t)
         KV_IF(t->warnings.len > 0, KV_BY("warnings", put_warnings, &t->warnings)),
         KV_IF(is_copy, KV_BOOL("reuse_ocr", true)), KV_IF(is_copy || is_file, KV("ocr", t->ocr)),
         KV_IF(is_file, KV_BY("data", put_original, &t->text)), KV_IF(is_file, KV("name", t->name)),
+        KV_IF(is_file && t->encoding != NULL, KV("encoding", t->encoding)),
         KV_IF(is_file && !t->keeps_text, KV_BOOL("drop_original", true)),
         KV_IF(has_text, KV("text", buf_slice(&t->text))));
 }

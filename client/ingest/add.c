@@ -102,6 +102,7 @@ static enum shoal_err add_one(struct document_adding *a, const struct shoal_docu
                    : SHOAL_ECANCELED;
     }
     const struct read_options options = { .type = d->text != NULL ? type_of_text(d) : d->type,
+                                          .encoding = a->what->encoding,
                                           .keep_originals = (a->what->flags &
                                                              SHOAL_INGEST_KEEP_ORIGINALS) != 0,
                                           .session = &a->session };

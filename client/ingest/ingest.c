@@ -65,6 +65,7 @@ int shoal_ingest(struct shoal *db, const char *collection, const struct shoal_in
                              .keep_originals = (what->flags & SHOAL_INGEST_KEEP_ORIGINALS) != 0,
                              .include = what->include,
                              .exclude = what->exclude,
+                             .encoding = what->encoding,
                              .event = event == NULL ? NULL : ingest__pass_on,
                              .arg = &listener,
                          } };

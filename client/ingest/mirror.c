@@ -74,7 +74,8 @@ static enum shoal_err mirror_records(struct collection_store *to, struct shoal_m
     }
     TRY(sort_ids(&what, &arena, &ids, why));
     to->store.set = what.set;
-    const struct shoal_add add = { what.records, what.len, what.shard_key, what.flags };
+    const struct shoal_add add = { what.records, what.len, what.shard_key, what.flags,
+                                   what.encoding };
     TRY(what.len > 0
             ? ingest__add(to->db, to->store.collection, what.set, &add, listener, sums, why)
             : to->store.find(&to->store, &is_there, why));
@@ -99,6 +100,7 @@ static enum shoal_err mirror_folder(struct collection_store *to, const struct sh
                              .keep_originals = (what->flags & SHOAL_INGEST_KEEP_ORIGINALS) != 0,
                              .include = what->include,
                              .exclude = what->exclude,
+                             .encoding = what->encoding,
                              .event = listener.event == NULL ? NULL : ingest__pass_on,
                              .arg = &listener,
                          } };

@@ -93,12 +93,10 @@ static bool has_headers(struct slice bytes)
 /* Some programs save a whole mail as UTF-16. Returns it as UTF-8, which may lie in `room`. */
 static struct slice as_bytes(struct slice bytes, struct buf *room)
 {
-    struct slice text;
-    const bool is_utf16 = bytes.len > 4 &&
-                          (line_begins(bytes, "\xFF\xFE") || line_begins(bytes, "\xFE\xFF") ||
-                           (bytes.data[0] == '\0') != (bytes.data[1] == '\0'));
-    if (is_utf16 && encoding_decode(bytes, slice_make(NULL, 0), room, &text, NULL) == SHOAL_OK) {
-        return text;
+    struct decoded_text decoded;
+    const bool is_utf16 = line_begins(bytes, "\xFF\xFE") || line_begins(bytes, "\xFE\xFF");
+    if (is_utf16 && encoding_decode(bytes, NULL, room, &decoded, NULL) == SHOAL_OK) {
+        return decoded.text;
     }
     return line_from(bytes, line_begins(bytes, "\xEF\xBB\xBF") ? 3 : 0);
 }
@@ -115,16 +113,22 @@ bool kind__is_mail(struct slice bytes)
 
 /* --- headers ---------------------------------------------------------------------------------- */
 
+struct header_decoding {
+    struct markup *out;
+    struct buf *room;
+};
+
 static bool convert_header(void *arg, struct slice bytes, struct slice charset, struct slice *out)
 {
-    buf_reset(arg);
-    return encoding_decode(bytes, charset, arg, out, NULL) == SHOAL_OK;
+    const struct header_decoding *d = arg;
+    buf_reset(d->room);
+    return encoding_read(d->out, bytes, charset, d->room, out, NULL) == SHOAL_OK;
 }
 
-static struct mime_mail *open_mail(struct slice bytes)
+static struct mime_mail *open_mail(struct markup *out, struct slice bytes)
 {
     SCOPED(buf_release) struct buf room = buf_make(ENCODING_TEXT_BYTES_MAX);
-    return mime_face_open(bytes, convert_header, &room);
+    return mime_face_open(bytes, convert_header, &(struct header_decoding){ out, &room });
 }
 
 /* "Tue, 1 Jul 2003 10:52:37 +0200" as ISO 8601. False when it is no date. */
@@ -207,7 +211,8 @@ static void put_text(struct mail *mail, const struct mime_part *part)
 {
     SCOPED(buf_release) struct buf room = buf_make(ENCODING_TEXT_BYTES_MAX);
     struct slice text;
-    if (encoding_decode(body_of(mail, part), part->charset, &room, &text, NULL) != SHOAL_OK) {
+    const struct slice body = body_of(mail, part);
+    if (encoding_read(mail->out, body, part->charset, &room, &text, NULL) != SHOAL_OK) {
         markup_warn(mail->out, "a text of the mail is in no known encoding, and is not read");
     } else if (slice_is(part->type, "text/html")) {
         markup_html(mail->out, text);
@@ -267,7 +272,7 @@ static void put_attachment(struct mail *mail, const struct mime_part *part)
              part->charset.len > 0 ? "; charset=" : "", (int)part->charset.len, part->charset.data);
     buf_append_slice(&name, part->name);
     if (name.len == 0 && slice_is(part->type, "message/rfc822")) {
-        SCOPED(mime_face_close) struct mime_mail *inner = open_mail(body);
+        SCOPED(mime_face_close) struct mime_mail *inner = open_mail(mail->out, body);
         buf_append_slice(&name, inner == NULL ? SLICE_LIT("") : inner->subject);
     }
     (void)attachment__write(mail->out, buf_cstr(&name), type, body); /* it warns itself */
@@ -394,7 +399,7 @@ static void put_mailbox(struct mail *mail, struct slice bytes)
     struct buf subject;
     buf_init(&subject, ENCODING_TEXT_BYTES_MAX);
     while (bytes.len > 0 && markup_is_wanted(mail->out)) {
-        SCOPED(mime_face_close) struct mime_mail *m = open_mail(next_mail(&bytes));
+        SCOPED(mime_face_close) struct mime_mail *m = open_mail(mail->out, next_mail(&bytes));
         buf_reset(&subject);
         buf_append_slice(&subject, m == NULL ? SLICE_LIT("") : m->subject);
         bool has_subject = !line_is_blank(buf_slice(&subject));
@@ -422,7 +427,7 @@ enum shoal_err kind__mail(struct slice bytes, struct markup *out, struct errbuf 
     struct slice first = is_mailbox ? next_mail(&rest) : bytes;
     buf_init(&mail.room, ENCODING_TEXT_BYTES_MAX);
     if (!is_mailbox || rest.len == 0) {
-        SCOPED(mime_face_close) struct mime_mail *m = open_mail(first);
+        SCOPED(mime_face_close) struct mime_mail *m = open_mail(out, first);
         put_mail(&mail, m, true);
     } else {
         put_mailbox(&mail, bytes);

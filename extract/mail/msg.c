@@ -86,7 +86,7 @@ static bool read_bytes(struct msg *m, const char *storage, enum msg_property id,
     return path_of(path, storage, id, type) && read_path(m, path, out);
 }
 
-/* Text that is not Unicode is often in another code page than the mail says. */
+/* Text that is not Unicode is in the code page of the mail. */
 static void decode(struct msg *m, struct slice bytes, struct buf *out)
 {
     char label[16] = "";
@@ -97,10 +97,10 @@ static void decode(struct msg *m, struct slice bytes, struct buf *out)
         (void)snprintf(label, sizeof(label), "cp%u", (unsigned)m->code_page);
     }
     bytes.len = bytes.len == 0 ? 0 : strnlen(bytes.data, bytes.len);
-    if (encoding_decode(bytes, slice_from_str(label), &room, &text, NULL) == SHOAL_OK) {
+    if (encoding_read(m->out, bytes, slice_from_str(label), &room, &text, NULL) == SHOAL_OK) {
         buf_append_slice(out, text);
     } else {
-        compound__decode(bytes, m->code_page, out);
+        markup_warn(m->out, "a text of the mail is in no known encoding, and is not read");
     }
     buf_release(&room);
 }

@@ -193,7 +193,7 @@ static enum shoal_err write_chapter(struct epub *e, struct zip *zip, const char 
     if (rc != SHOAL_OK) {
         goto done;
     }
-    rc = encoding_decode(buf_slice(&bytes), slice_make(NULL, 0), &room, &text, why);
+    rc = encoding_read(out, buf_slice(&bytes), slice_make(NULL, 0), &room, &text, why);
     if (rc != SHOAL_OK) {
         goto done;
     }

@@ -413,7 +413,7 @@ static enum shoal_err write_word_95(struct doc *d, struct errbuf *why)
     enum shoal_err rc = doc_file__text_95(&d->file, &bytes);
     strip_controls(&bytes);
     if (rc == SHOAL_OK && bytes.len > 0) {
-        rc = encoding_decode(buf_slice(&bytes), slice_make(NULL, 0), &room, &text, why);
+        rc = encoding_read(d->flow.out, buf_slice(&bytes), SLICE_LIT(""), &room, &text, why);
     }
     for (struct text_lines l = lines_of(text); rc == SHOAL_OK && lines_next(&l);) {
         markup_paragraph(d->flow.out, l.line);

@@ -487,7 +487,7 @@ static enum shoal_err convert_chunk(struct markup *out, const char *part, struct
     struct buf room;
     struct slice text;
     buf_init(&room, ENCODING_TEXT_BYTES_MAX);
-    const enum shoal_err rc = encoding_decode(bytes, slice_make(NULL, 0), &room, &text, why);
+    const enum shoal_err rc = encoding_read(out, bytes, slice_make(NULL, 0), &room, &text, why);
     if (rc == SHOAL_OK && (strcasestr(part, "htm") != NULL || kind__is_html(text))) {
         markup_html(out, text);
     } else if (rc == SHOAL_OK) {

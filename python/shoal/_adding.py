@@ -66,6 +66,7 @@ class Options:
     expires_at: Moment | None = None
     ttl: Duration | None = None
     allow_empty: bool = False
+    encoding: str | None = None
 
 
 def expiry_of(expires_at: Moment | None, ttl: Duration | None) -> dict[str, Any]:
@@ -234,5 +235,6 @@ def add(
             len=len(last),
             shard_key=_ingest.key_of(options.shard_key),
             flags=_ingest.flags_of(options.keep_originals, options.defer),
+            encoding=_library.text(options.encoding),
         )
         return _ingest.run(connection, "shoal_add", collection, what, options.progress)

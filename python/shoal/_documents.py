@@ -63,6 +63,7 @@ class DocumentWriting(ABC):
         defer: bool = False,
         metadata: Metadata | None = None,
         readers: Readers | None = None,
+        encoding: str | None = None,
     ) -> Ingested:
         """Stores files and folders: PDF, Office, mail, web pages, Markdown, text and many more.
 
@@ -84,6 +85,8 @@ class DocumentWriting(ABC):
         :param defer: returns when all is found by its words; the vectors follow in the background.
         :param metadata: fields that all files get, also those that have not changed.
         :param readers: likewise, as for ``set_readers``.
+        :param encoding: of files that are not UTF-8 and declare none, such as ``"cp850"``. By
+            default it is guessed, and a warning names the guess.
         """
         return _ingest.ingest(
             self._connection,
@@ -98,6 +101,7 @@ class DocumentWriting(ABC):
             keep_originals=keep_originals,
             defer=defer,
             labels=_ingest.labels_of(_exact(metadata), readers),
+            encoding=encoding,
         )
 
     def add(
@@ -117,6 +121,7 @@ class DocumentWriting(ABC):
         type: str | None = None,
         defer: bool = False,
         progress: OnProgress = False,
+        encoding: str | None = None,
     ) -> list[str]:
         """Stores documents and gives their ids. One that is there already is replaced, or is left
         alone if it is the same.
@@ -128,7 +133,7 @@ class DocumentWriting(ABC):
         """
         documents = _adding.documents_of(texts, ids, metadatas, titles, sources, if_version)
         options = _adding.Options(
-            type, readers, shard_key, defer, False, progress, expires_at, ttl, allow_empty
+            type, readers, shard_key, defer, False, progress, expires_at, ttl, allow_empty, encoding
         )
         _adding.add(self._connected(), self.name, documents, options)
         return [document.id for document in documents]
@@ -151,6 +156,7 @@ class DocumentWriting(ABC):
         progress: OnProgress = False,
         keep_original: bool = False,
         shard_key: ShardKey | None = None,
+        encoding: str | None = None,
     ) -> Uploaded:
         """Stores one document of any size, in the place of one with the same id.
 
@@ -170,13 +176,23 @@ class DocumentWriting(ABC):
         :param defer: returns when it is found by its words; the vectors follow in the background.
         :param progress: True for a bar, or a function that is called with each :class:`Progress`.
         :param keep_original: the collection also keeps a file of up to 16 MiB.
+        :param encoding: as for :meth:`ingest`.
         """
         ids = None if id is None else [id]
         documents = _adding.documents_of(
             [content], ids, [_exact(metadata)], [title], [source], [if_version]
         )
         options = _adding.Options(
-            type, readers, shard_key, defer, keep_original, progress, expires_at, ttl, allow_empty
+            type,
+            readers,
+            shard_key,
+            defer,
+            keep_original,
+            progress,
+            expires_at,
+            ttl,
+            allow_empty,
+            encoding,
         )
         result = _adding.add(self._connected(), self.name, documents, options)
         id = documents[0].id

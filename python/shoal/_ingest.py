@@ -56,6 +56,7 @@ def ingest(
     keep_originals: bool,
     defer: bool,
     labels: _library.Labels,
+    encoding: str | None,
 ) -> Ingested:
     names = [os.fsencode(os.path.expanduser(path)) for path in paths]
     what = _library.Ingest(
@@ -68,6 +69,7 @@ def ingest(
         include=lines_of(include),
         exclude=lines_of(exclude),
         labels=labels,
+        encoding=_library.text(encoding),
     )
     result = run(connection, "shoal_ingest", collection, what, progress)
     missing = [not_there(os.fsdecode(name)) for name in names if not os.path.lexists(name)]

@@ -122,6 +122,7 @@ class Ingest(ctypes.Structure):
         ("include", c_char_p),
         ("exclude", c_char_p),
         ("labels", Labels),
+        ("encoding", c_char_p),
     ]
 
 
@@ -157,6 +158,7 @@ class Add(ctypes.Structure):
         ("len", c_size_t),
         ("shard_key", c_char_p),
         ("flags", c_uint32),
+        ("encoding", c_char_p),
     ]
 
 
@@ -185,6 +187,7 @@ class Mirror(ctypes.Structure):
         ("allow_empty", c_bool),
         ("shard_key", c_char_p),
         ("flags", c_uint32),
+        ("encoding", c_char_p),
     ]
 
 

@@ -115,6 +115,7 @@ class DocumentMirror(ABC):
         defer: bool = False,
         shard_key: int | str | None = None,
         progress: OnProgress = False,
+        encoding: str | None = None,
     ) -> Mirrored:
         """Makes the set equal to the records: stores those that have changed, and then deletes the
         set's other documents. If a row cannot be stored, that raises an error, and none is deleted.
@@ -127,7 +128,7 @@ class DocumentMirror(ABC):
         :param link: for a folder, a template with ``{path}`` or ``{stem}``.
         :param type: the media type of the rows' texts, such as ``text/markdown``.
         :param metadata: fields that all records get. Likewise ``readers``.
-        :param include: for a folder, as for ``ingest``. Likewise ``exclude``.
+        :param include: for a folder, as for ``ingest``. Likewise ``exclude`` and ``encoding``.
         :param allow_empty: lets an input without any record delete the whole set.
         """
         path = os.path.expanduser(records) if isinstance(records, (str, os.PathLike)) else None
@@ -140,6 +141,7 @@ class DocumentMirror(ABC):
             allow_empty=allow_empty,
             shard_key=_ingest.key_of(shard_key),
             flags=_ingest.flags_of(False, defer),
+            encoding=_library.text(encoding),
         )
         if path is not None and os.path.isdir(path):
             if (id, text, title, type) != (None,) * 4:

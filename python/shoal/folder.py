@@ -127,6 +127,7 @@ def open_folder(
     wait: bool = False,
     model: str | None = None,
     timeout: float = 60,
+    encoding: str | None = None,
 ) -> Folder:
     """Opens folders or files as ``shoal ask ./notes`` does, and writes nothing into them.
 
@@ -135,6 +136,7 @@ def open_folder(
     :param wait: whether each call waits for all vectors and scans, and not only for the words.
     :param model: the language model, as ``shoald --model`` takes it.
     :param timeout: seconds until a request fails. Reading the files may take longer.
+    :param encoding: of files that are not UTF-8 and declare none. By default it is guessed.
     """
     if not paths or not all(map(os.fspath, paths)):
         raise InvalidRequest("a folder or a file is needed")
@@ -142,6 +144,11 @@ def open_folder(
     for path in arguments:
         if not os.path.exists(path):
             raise NotFound(f"there is no folder or file {path}")
-    for option, given in (("--include", include), ("--exclude", exclude), ("--model", model or ())):
+    for option, given in (
+        ("--include", include),
+        ("--exclude", exclude),
+        ("--model", model or ()),
+        ("--encoding", encoding or ()),
+    ):
         arguments += [f"{option}={one}" for one in ([given] if isinstance(given, str) else given)]
     return Folder([*arguments, "--wait"] if wait else arguments, timeout)

@@ -1,5 +1,6 @@
 #include "rag/background/source_job.h"
 
+#include "base/encoding.h"
 #include "base/hash.h"
 #include "base/mem.h"
 #include "base/scope.h"
@@ -123,6 +124,7 @@ static enum shoal_err configure(struct source_job *job, struct service *service,
                                             .include = s->include,
                                             .exclude = s->exclude,
                                             .ocr = s->ocr,
+                                            .encoding = s->encoding,
                                             .stamps_path = job->stamps_path,
                                             .scratch_dir = job->scratch_dir,
                                             .interval_ms = s->interval_s * UINT64_C(1000),
@@ -132,6 +134,7 @@ static enum shoal_err configure(struct source_job *job, struct service *service,
                                             .audience = may_have_rules(job) ? audience_of : NULL,
                                             .audience_arg = job };
     TRY(extract_check_ocr(extract_ocr(s->ocr), why));
+    TRY(encoding_check(s->encoding, why));
     TRY(resolve_roots(job, job->key + len + 1, why));
     return job->remote.place.kind == PLACE_FOLDER ? SHOAL_OK : open_remote(job, why);
 }

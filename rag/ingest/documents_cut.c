@@ -1,5 +1,6 @@
 #include "rag/ingest/documents_cut.h"
 
+#include "base/encoding.h"
 #include "base/json/json_body.h"
 #include "base/json/json_members.h"
 #include "extract/extract.h"
@@ -158,7 +159,13 @@ static enum shoal_err cut_file(const struct documents_cutter *cutter, struct doc
     char *name = arena_strndup(arena, d->name.data, d->name.len);
     char *type = d->type.len == 0 ? NULL : arena_strndup(arena, d->type.data, d->type.len);
     char *ocr = d->ocr.len == 0 ? NULL : arena_strndup(arena, d->ocr.data, d->ocr.len);
-    const struct extract_source source = { .fd = fd, .name = name, .type = type, .ocr = ocr };
+    char encoding[ENCODING_LABEL_BYTES_MAX + 2]; /* One that is too long stays so. */
+    (void)slice_put(encoding, sizeof(encoding), 0, d->encoding);
+    const struct extract_source source = { .fd = fd,
+                                           .name = name,
+                                           .type = type,
+                                           .ocr = ocr,
+                                           .encoding = d->encoding.len > 0 ? encoding : NULL };
     const enum shoal_err rc = name == NULL || (d->type.len > 0 && type == NULL) ||
                                       (d->ocr.len > 0 && ocr == NULL)
                                   ? SHOAL_ENOMEM

@@ -49,6 +49,7 @@ struct document_in {
     struct slice source;     /* the file's address; empty: none */
     struct slice moved_from; /* see documents_moved.h; empty: it was not moved */
     struct slice ocr;        /* the setting of OCR for `data`; empty: the server's */
+    struct slice encoding;   /* of `data`, as in struct extract_source; may be empty */
     struct slice set;        /* the name of the mirror that it belongs to; empty: none */
     uint64_t expires_at;     /* seconds since 1970, or DOCUMENT_NEVER; 0: not given */
     uint64_t if_version;     /* that the stored document must have; 0: none may be stored */

@@ -153,6 +153,9 @@ static const struct json_key settings_keys[] = {
       .description = "The tenant that owns the documents." },
     { TEXT("ocr", struct source_settings, ocr),
       .description = "The languages of scans, `auto` or `off`." },
+    { TEXT("encoding", struct source_settings, encoding),
+      .description = "The encoding of files that are not UTF-8 and declare none. By default it is "
+                     "guessed." },
     { JSON_FIELD_OPT("originals", struct source_settings, originals),
       .description = "The collection also keeps the files." },
     { JSON_FIELD_OPT("tracked", struct source_settings, reads_tracked),

@@ -25,7 +25,7 @@ struct source_rule {
 /* All of it lies in the reader's arena. A text that was not given is NULL. */
 struct source_settings {
     struct slice json;
-    const char *address, *ocr, *tenant;
+    const char *address, *ocr, *encoding, *tenant;
     const char *include, *exclude; /* one pattern a line */
     const char *reuse_from;        /* as put_documents takes a list */
     struct source_path *paths;

@@ -371,7 +371,7 @@ def test_a_folder_keeps_its_vectors_and_scans_if_renamed_or_asked_in_part(tmp_pa
         home.write(f"notes/{'in' if i < 9 else 'bulk'}/{i}.txt", text_of(i))
     assert home.search("./notes", "rent")["ocr"]
     assert len(home.reader.starts("--many-parts")) <= 2
-    assert not home.reader.starts("--parts=3 7.txt")
+    assert not home.reader.starts("--parts=4 7.txt")
     listed = home.start("--json", "documents", "./notes").communicate(None, scaled(120))[0]
     assert listed.count('"application/octet-stream"') == 132  # The originals have followed.
     shutil.move(tmp_path / "notes/in", tmp_path / "notes/out")

@@ -40,7 +40,7 @@ def commands(program: Path) -> set[str]:
 
 def test_an_empty_cache_gets_only_the_libraries_of_the_database(tmp_path: Path) -> None:
     steps = run("deps/install.sh", "missing", SHOAL_CORE="ON", SHOAL_CACHE=str(tmp_path))
-    assert steps.split() == ["native", "raft", "lmdb", "qdrant"]
+    assert steps.split() == ["native", "raft", "encoding", "lmdb", "qdrant"]
 
 
 def test_the_whole_product_reuses_every_object_of_the_core(tmp_path: Path) -> None:

@@ -2,8 +2,8 @@
 #include "base/disk.h"
 #include "sync/follower_private.h"
 #include "sync/ignore.h"
-#include "sync/ignore_text.h"
 #include "tests/support/dir.h"
+#include "text/ignore_text.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -71,15 +71,15 @@ static void test_ignore_files_are_read_as_windows_writes_them(void **state)
         { BYTES("\xFE\xFF\0x\0\r\0\n\0\xE4"), "ä" },
         { BYTES("\xFF\xFE\0\0x\0\0\0\n\0\0\0"), "x" },
         { BYTES("\0\0\xFE\xFF\0\0\0x"), "x" },
-        { BYTES("x\0\r\0\n\0"), "x" },
+        { BYTES("x\0\r\0\n\0"), NULL },
         { BYTES("\xFF\xFEx\0\r\0\n\0\x0A\x4E\x77\x6D\r\0\n\0"), "上海" },
-        { BYTES("xy\nz\0\r\0\n\0"), "z" }, /* PowerShell has appended to UTF-8. */
-        { BYTES("xy\nz\0\r\0\n\0w\n"), "w" },
+        { BYTES("xy\nz\0\r\0\n\0"), NULL }, /* PowerShell has appended to UTF-8. */
+        { BYTES("xy\nz\0\r\0\n\0w\n"), NULL },
+        { BYTES("\xFF\xFEx\0\r\0\n\0w\n"), NULL },
         { BYTES("\xEF\xBB\xBFx\r\n"), "x" },
-        { BYTES("L\xF6hne.*\r\n"), "Löhne.md" },
-        { BYTES("L\x94hne.*\r\n"), "Löhne.md" },
-        { BYTES("\xE4\xE0\r\n"), "да" },
-        { BYTES("\x95\x5C\r\n"), "表" },
+        { BYTES("# L\xF6hne\r\npay.*\r\n"), "pay.md" },
+        { BYTES("L\x94hne.*\r\n"), NULL }, /* A wrong guess would store that file. */
+        { BYTES("\x95\x5C\r\n"), NULL },
         { BYTES("\xFF\xFEx\0\0\xD8\r\0\n\0"), NULL },
         { BYTES("\x0A\x4E\x77\x6D\r\0\n\0"), NULL },
     };
@@ -88,7 +88,7 @@ static void test_ignore_files_are_read_as_windows_writes_them(void **state)
         struct buf text = buf_make(IGNORE_TEXT_BYTES_MAX);
         const enum shoal_err rc = ignore_text_decode(rows[i].bytes, &text, NULL);
         ignore_init(&list);
-        assert_int_equal(ignore_add(&list, buf_slice(&text)), SHOAL_OK);
+        assert_int_equal(rc == SHOAL_OK ? ignore_add(&list, buf_slice(&text)) : SHOAL_OK, SHOAL_OK);
         if (rows[i].path == NULL
                 ? rc != SHOAL_EPARSE
                 : rc != SHOAL_OK || ignore_match(&list, rows[i].path, false) != IGNORE_MATCHED ||

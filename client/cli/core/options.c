@@ -169,6 +169,9 @@ const struct config_option cli_options[] = {
       .help =
           "ingest, source add, FOLDER: the languages of scans and pictures as Tesseract names them "
           "(deu+eng), auto to detect them, or off. The default is SHOAL_OCR, or else auto." },
+    { OPTION("encoding", CONFIG_STRING, "NAME", NULL),
+      .help = "ingest, mirror, source add, FOLDER: the encoding of files that are not UTF-8 and "
+              "declare none, such as windows-1252, cp850 or utf-16le. By default it is guessed." },
     { OPTION("include", CONFIG_STRING, "PATTERN", NULL), .repeats = true, .in_lines = true,
       .help = "ingest, mirror, source add, FOLDER: only the files that match: '*.pdf'; ingest "
               "takes them "

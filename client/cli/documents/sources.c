@@ -176,7 +176,7 @@ static int put_source(struct cli *cli, const char *name, const char *address,
     const struct json_kv *body = JSON_KVS(
         KV("address", address), KV_IF(include != NULL, KV_BY("include", put_lines, include)),
         cli_option(cli, "ocr", "ocr"), KV_IF(exclude != NULL, KV_BY("exclude", put_lines, exclude)),
-        cli_option(cli, "tenant", "tenant"),
+        cli_option(cli, "tenant", "tenant"), cli_option(cli, "encoding", "encoding"),
         KV_IF(readers != NULL, KV_BY("readers", put_rules, readers)),
         cli_option(cli, "interval_seconds", "every"),
         cli_option_or_default(cli, "originals", "keep-originals"));

@@ -287,7 +287,8 @@ static enum shoal_err put_source(const struct folder *f, struct errbuf *why)
         KV_ARRAY("exclude", KV_BY(NULL, put_lines, index->files.exclude)),
         KV_LIST("reuse_from", index->lenders, lenders_len, folder_name_type),
         KV("ocr", extract_ocr(config_string(f->cli->options, "ocr"))), KV_BOOL("originals", true),
-        KV_BOOL("mirror", true), KV_BOOL("on_demand", true));
+        KV_BOOL("mirror", true), KV_BOOL("on_demand", true),
+        cli_option(f->cli, "encoding", "encoding"));
     const enum shoal_err rc = cli_fetch(server, route, body, NULL, why);
     if (rc != SHOAL_ENOTFOUND) {
         return rc;

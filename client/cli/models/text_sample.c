@@ -85,6 +85,7 @@ static enum shoal_err read_file(struct sampling *s, const struct ingest_found *f
         .fd = file->copy != NULL ? fileno(file->copy) : open(file->path, O_RDONLY | O_CLOEXEC),
         .name = file->path,
         .ocr = ocr != NULL ? ocr : EXTRACT_OCR_OFF,
+        .encoding = config_string(s->cli->options, "encoding"),
     };
     if (source.fd < 0) {
         return err_errno(why, errno, "opening it");

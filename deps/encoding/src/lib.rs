@@ -1,8 +1,7 @@
-//! Texts in any encoding behind C functions, declared and documented in extract/encoding_face.h.
+//! Texts in any encoding behind C functions, declared and documented in base/encoding_face.h.
 //!
 //! Encodings are known by the numbers of Windows' code pages, which every one of them has.
 
-use chardetng::{EncodingDetector, Iso2022JpDetection, Utf8Detection};
 use encoding_rs::*;
 use oem_cp::code_table::DECODING_TABLE_CP_MAP;
 use std::ffi::c_void;
@@ -100,7 +99,10 @@ fn find(given: &[u8]) -> u16 {
         b"utf16" => return 1200,
         b"utf32" | b"utf32le" => return UTF_32LE,
         b"utf32be" => return UTF_32BE,
+        b"ascii" | b"usascii" => return 65001,
         b"macroman" => return MAC_ROMAN,
+        b"maccyrillic" => return 10007,
+        b"uhc" => return 949,
         _ => {}
     }
     if let Some(encoding) = Encoding::for_label(given).or_else(|| Encoding::for_label(&label)) {
@@ -138,62 +140,6 @@ fn is_dos(page: u16) -> bool {
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn encoding_face_find(label: CSlice) -> u16 {
     find(unsafe { label.bytes() })
-}
-
-/// What the bytes from 0x80 on mean in an encoding with one byte a character.
-fn upper_half(page: u16) -> [char; 128] {
-    let mut chars = ['\0'; 128];
-    for (i, c) in chars.iter_mut().enumerate() {
-        let byte = [128 + i as u8];
-        let text = match browser(page) {
-            Some(encoding) => encoding.decode_without_bom_handling(&byte).0.into_owned(),
-            None => DECODING_TABLE_CP_MAP[&page].decode_string_lossy(&byte),
-        };
-        *c = text.chars().next().unwrap_or('\0');
-    }
-    chars
-}
-
-/// How many of the bytes within words are small letters (or the apostrophe), as they ought to be?
-fn letters(bytes: &[u8], page: u16) -> usize {
-    let chars = upper_half(page);
-    let is_letter = |three: &&[u8]| {
-        if !three[0].is_ascii_lowercase() || three[1] < 128 || !three[2].is_ascii_lowercase() {
-            return false;
-        }
-        let c = chars[three[1] as usize - 128];
-        c.is_lowercase() || c == '\u{2019}'
-    };
-    bytes.windows(3).filter(is_letter).count()
-}
-
-/// The web never had the encodings of the Macintosh and of DOS, so the detector of a browser takes
-/// them for one of Windows'. There most of their letters are signs or capitals.
-fn correct(bytes: &[u8], guess: u16) -> u16 {
-    let has_latin_letters = matches!(guess, 1250 | 1252 | 1254 | 1257 | 1258 | 28592..=28594);
-    if !has_latin_letters {
-        return guess;
-    }
-    let mut best = (letters(bytes, guess), guess);
-    for page in [MAC_ROMAN, 850, 852] {
-        let found = letters(bytes, page);
-        if found > best.0 {
-            best = (found, page);
-        }
-    }
-    best.1
-}
-
-/// The most likely encoding of a text that is not in Unicode.
-///
-/// # Safety
-/// The slice's bytes are readable.
-#[unsafe(no_mangle)]
-pub unsafe extern "C" fn encoding_face_guess(bytes: CSlice) -> u16 {
-    let bytes = unsafe { bytes.bytes() };
-    let mut detector = EncodingDetector::new(Iso2022JpDetection::Allow);
-    detector.feed(bytes, true);
-    correct(bytes, page_of(detector.guess(None, Utf8Detection::Deny)))
 }
 
 type Put = unsafe extern "C" fn(arg: *mut c_void, text: CSlice);
@@ -245,7 +191,7 @@ fn decode_with(encoding: &'static Encoding, bytes: &[u8], put: &mut dyn FnMut(&s
 /// U+FFFD stands for each.
 ///
 /// # Safety
-/// The slice's bytes are readable, and `page` came from the other functions.
+/// The slice's bytes are readable, and `page` came from `encoding_face_find`.
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn encoding_face_decode(
     page: u16,

@@ -249,6 +249,9 @@ static const struct json_key document_keys[] = {
       .description =
           "For `data` and `reuse_ocr`: the languages of scans, `auto` or `off`; by default the "
           "server's." },
+    { JSON_FIELD_OPT("encoding", struct document_in, encoding),
+      .description = "For `data` that is not UTF-8 and declares no encoding: a name such as "
+                     "`windows-1252`. By default it is guessed." },
     { JSON_FIELD_OPT("reuse_ocr", struct document_in, reuses_ocr),
       .description = "With `true`, and with `hash` instead of `text`: reuses the OCR result of a "
                      "stored file with that hash, or fails with `not_found`." },

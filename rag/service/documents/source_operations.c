@@ -10,6 +10,7 @@
 #include "server/catalog/refusals.h"
 #include "server/catalog/settings_access.h"
 #include "server/catalog/settings_member.h"
+#include "server/directory/directory_version.h"
 #include "server/directory/record_change.h"
 #include "server/documents/payload.h"
 #include "server/gateway/gateway_config.h"
@@ -177,6 +178,10 @@ static enum shoal_err check_settings(struct call *call, const struct named_sourc
     bool is_there = false;
     if (s->collection->keyed) {
         return err_set(&call->why, SHOAL_EINVAL, "a collection with shard keys takes no source");
+    }
+    if (set->encoding != NULL) { /* Gateways of 0.6 refuse a record with it. */
+        TRY(directory_require(call_directory(call), CLUSTER_0_7, "the encoding of a source",
+                              &call->why));
     }
     TRY(source_job_new(call->service, s->key, set->json, &job, &call->why));
     job->to.prepare = NULL;
