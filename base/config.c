@@ -1,5 +1,7 @@
 #include "base/config.h"
 
+#include "base/encoding.h"
+#include "base/log.h"
 #include "base/mem.h"
 #include "base/scan.h"
 #include "base/typo.h"
@@ -242,14 +244,14 @@ void config_free(struct config *c)
 
 /* --- sources -------------------------------------------------------------------------------- */
 
+/* A line that was copied from a web page may have no-break spaces. */
 static struct slice trim(struct slice s)
 {
-    while (s.len > 0 && isspace((unsigned char)s.data[0])) {
-        s.data++;
-        s.len--;
-    }
-    while (s.len > 0 && isspace((unsigned char)s.data[s.len - 1])) {
-        s.len--;
+    static const char space[] = "\xC2\xA0";
+    for (size_t before = SIZE_MAX; s.len < before;) {
+        before = s.len;
+        s = line_trim(line_from(s, line_begins(s, space) ? 2 : 0));
+        s.len -= s.len >= 2 && line_begins(line_from(s, s.len - 2), space) ? 2 : 0;
     }
     return s;
 }
@@ -266,18 +268,39 @@ static struct slice without_comment(struct slice line)
     return line;
 }
 
+bool config_value(struct slice line, struct slice *out)
+{
+    const struct slice bare = without_comment(line);
+    const char *equals = memchr(bare.data, '=', bare.len);
+    const size_t begin = equals == NULL ? line.len : (size_t)(equals - line.data) + 1;
+    *out = trim(line_from(bare, begin));
+    if (!line_begins(*out, "\"") && !line_begins(*out, "'")) {
+        return true;
+    }
+    struct slice rest = line_from(line, (size_t)(out->data - line.data) + 1);
+    const bool is_closed = memchr(rest.data, out->data[0], rest.len) != NULL;
+    const struct slice quoted = line_take(&rest, out->data[0]);
+    if (trim(without_comment(rest)).len == 0) { /* A command may only begin with a quoted word. */
+        *out = quoted;
+    }
+    return is_closed;
+}
+
 static enum shoal_err load_line(struct config *c, struct slice line, struct errbuf *why)
 {
-    line = trim(without_comment(line));
-    if (line.len == 0) {
+    const struct slice bare = trim(without_comment(line));
+    struct slice text;
+    if (bare.len == 0) {
         return SHOAL_OK;
     }
-    const char *equals = memchr(line.data, '=', line.len);
+    const char *equals = memchr(bare.data, '=', bare.len);
     if (equals == NULL) {
         return err_set(why, SHOAL_EINVAL, "a line reads `key = value`");
     }
-    struct slice key = trim(slice_make(line.data, (size_t)(equals - line.data)));
-    struct slice text = trim(slice_make(equals + 1, line.len - (size_t)(equals - line.data) - 1));
+    if (!config_value(line, &text)) {
+        return err_set(why, SHOAL_EINVAL, "the value lacks its closing quote");
+    }
+    struct slice key = trim(slice_make(bare.data, (size_t)(equals - bare.data)));
     size_t at = find(c, key.data, key.len);
     if (at == c->len) {
         return unknown(c, key.data, key.len, why);
@@ -297,6 +320,12 @@ enum shoal_err config_load_file(struct config *c, const struct disk *disk, const
     SCOPED(buf_release) struct buf text = buf_make(FILE_MAX);
     c->source++;
     TRY(disk->read_whole(disk->arg, path, &text, why));
+    bool is_guess = false;
+    TRY_PREFIX(encoding_decode_strictly(&text, &is_guess, why), why, "%s", path);
+    if (is_guess) {
+        log_warn("the encoding of a settings file is guessed; save it as UTF-8",
+                 LOG_STR("path", path));
+    }
     for (struct text_lines l = lines_of(buf_slice(&text)); lines_next(&l);) {
         TRY_PREFIX(load_line(c, l.line, why), why, "%s, line %" PRIu32, path, l.number);
     }

@@ -1,7 +1,8 @@
 /* Config: one table of options, read from a file, the environment and the command line, in that
  * order of strength (the last wins), and printed by --help from the same table.
  *
- * File: `key = value` lines, '#' starts a comment, keys as in the table ("log-level").
+ * File: `key = value` lines, '#' starts a comment, keys as in the table ("log-level"). A value
+ * may stand in single or double quotes, which have no escapes. base/encoding.h decodes the file.
  * Environment: prefix and the key in capitals with underscores, for the prefix "SHOALD_":
  * SHOALD_LOG_LEVEL. Flags: `--log-level value` or `--log-level=value`; bool flags may stand alone.
  * A bool flag takes the next word as its value only if the table names a `value` for it.
@@ -49,6 +50,9 @@ void config_free(struct config *c);
 /* Reads a file. Unknown keys and bad values are refused with file and line. SHOAL_ENOTFOUND. */
 enum shoal_err config_load_file(struct config *c, const struct disk *disk, const char *path,
                                 struct errbuf *why);
+/* Finds the value in a line of a file, without its quotes and comment. False: its opening quote is
+ * not closed. */
+bool config_value(struct slice line, struct slice *out);
 /* Reads every environment variable that starts with the prefix; an unknown one is refused, with
  * the nearest known name. */
 enum shoal_err config_load_env(struct config *c, char *const *envp, struct errbuf *why);

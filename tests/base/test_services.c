@@ -70,6 +70,42 @@ static void test_the_last_source_wins(void **state)
     test_dir_remove(dir);
 }
 
+static void test_files_may_have_marks_and_quotes(void **state)
+{
+    (void)state;
+    const struct {
+        struct slice file;
+        const char *name; /* NULL: it is refused */
+    } rows[] = {
+        { SLICE_LIT("\xEF\xBB\xBFname = x\r\n"), "x" },
+        { SLICE_LIT("\xFF\xFEn\0a\0m\0e\0=\0\xE4\0\r\0\n\0"), "ä" },
+        { SLICE_LIT("name = \xA3 5\n"), "£ 5" },
+        { SLICE_LIT("name = \"a #b \" # c\n"), "a #b " },
+        { SLICE_LIT("name='\"'\n"), "\"" },
+        { SLICE_LIT("name = \"\"\n"), "" },
+        { SLICE_LIT("name = \"my tool\" \"x\" # c\n"), "\"my tool\" \"x\"" },
+        { SLICE_LIT("name\xC2\xA0= \xC2\xA0'x'\xC2\xA0\n"), "x" },
+        { SLICE_LIT("name = it's\n"), "it's" },
+        { SLICE_LIT("name = \"open\n"), NULL },
+        { SLICE_LIT("n\0a\0m\0e\0=\0x\0\n\0"), NULL },
+    };
+    char dir[512];
+    char path[600];
+    const struct disk *disk = disk_real();
+    assert_int_equal(test_dir_make(dir, sizeof(dir)), 0);
+    snprintf(path, sizeof(path), "%s/conf", dir);
+    for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
+        struct config *c = config();
+        const struct slice file = rows[i].file;
+        assert_int_equal(disk->write_whole(disk->arg, path, file.data, file.len, NULL), SHOAL_OK);
+        assert_int_equal(config_load_file(c, disk, path, NULL) == SHOAL_OK, rows[i].name != NULL);
+        assert_string_equal(config_string(c, "name"),
+                            rows[i].name != NULL ? rows[i].name : "shoal");
+        config_free(c);
+    }
+    test_dir_remove(dir);
+}
+
 static void test_mistakes_are_told(void **state)
 {
     (void)state;
@@ -249,6 +285,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_the_last_source_wins),
+        cmocka_unit_test(test_files_may_have_marks_and_quotes),
         cmocka_unit_test(test_mistakes_are_told),
         cmocka_unit_test(test_config_survives_each_failed_allocation),
         cmocka_unit_test(test_metrics_print_in_prometheus_form),

@@ -163,6 +163,18 @@ def test_all_bad_lines_are_named_before_a_question_is_asked(server):
     assert "no questions" in evaluate(server, "\n").stderr
 
 
+def test_questions_may_be_a_list_in_utf_16(server, tmp_path):
+    def run(*questions):
+        (tmp_path / "q.json").write_text(json.dumps(questions, indent=2), "utf-16")
+        command = [BIN / "shoal", "--url", server.url, "eval", "c", tmp_path / "q.json"]
+        return subprocess.run(command, capture_output=True, text=True, check=False)
+
+    good = {"question": "When?", "answers": ["six"]}
+    assert "question 2: " in run(good, {}).stderr and not server.sent(ASK)
+    server.plan(ASK, answer("At six."), answer("Late."))
+    assert "question 2: When?" in run(good, good).stdout
+
+
 def test_a_failed_request_ends_the_run_and_counts_in_no_figure(server):
     server.plan(ASK, answer("Six."), whole(400, {"status": {"error": "it is too long"}}))
     done = evaluate(server, '{"question": "q", "answers": ["six"]}\n' * 3, "--json")

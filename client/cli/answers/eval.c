@@ -250,7 +250,7 @@ static int ask_all(const struct cli *cli, struct eval *e, FILE *saved)
         struct errbuf why = { 0 };
         const enum shoal_err rc = ask_one(cli, e, q, saved, &why);
         if (rc != SHOAL_OK) {
-            return cli_fail(err_why(&why, err_prefix(&why, rc, "line %" PRIu64, q->line)));
+            return cli_fail(err_why(&why, err_prefix(&why, rc, "%s %" PRIu64, q->unit, q->line)));
         }
         e->asked_len++;
         progress_show(&progress, e->asked_len, e->questions_len, e->asked_len == e->questions_len,

@@ -12,7 +12,8 @@
 #define EVAL_BYTES_MAX (1u << 30) /* of all questions and their answers */
 
 struct eval_question {
-    uint64_t line;
+    uint64_t line;         /* or its number in a list */
+    const char *unit;      /* of that: "line" or "question" */
     struct slice id;       /* as JSON; empty if the line has none */
     struct slice messages; /* as JSON; empty if the line has a question alone */
     size_t set;

@@ -1,5 +1,6 @@
 /* The file of questions. Members that are not known are passed over, since public sets have many.
  */
+#include "base/encoding.h"
 #include "base/json/json_read.h"
 #include "base/mem.h"
 #include "base/scan.h"
@@ -14,7 +15,6 @@
 #include <strings.h>
 
 #define BAD_LINES_SHOWN_MAX 20
-#define BYTE_ORDER_MARK "\xef\xbb\xbf"
 
 static enum shoal_err keep_text(struct eval *e, struct slice text, struct slice *out)
 {
@@ -146,14 +146,11 @@ static enum shoal_err take_set(struct eval *e, struct json_value line, size_t *o
 }
 
 /* Appends a struct eval_question to `list`. */
-static enum shoal_err add_line(struct eval *e, struct slice text, uint64_t number, struct buf *list,
-                               struct errbuf *why)
+static enum shoal_err add_question(struct eval *e, struct json_value line, const char *unit,
+                                   uint64_t number, struct buf *list, struct errbuf *why)
 {
-    SCOPED(json_free) struct json_doc *doc = NULL;
-    struct eval_question q = { .line = number };
+    struct eval_question q = { .line = number, .unit = unit };
     struct json_value v;
-    TRY(json_parse(text, &doc, why));
-    const struct json_value line = json_root(doc);
     TRY(take_question(e, line, &q, why));
     TRY(take_key(e, line, &q.key, why));
     TRY(take_texts(e, line, "documents", &q.documents, &q.documents_len, why));
@@ -169,32 +166,74 @@ static enum shoal_err add_line(struct eval *e, struct slice text, uint64_t numbe
     return buf_append(list, &q, sizeof(q));
 }
 
-/* Returns the number of bad lines. */
-static size_t read_lines(struct eval *e, FILE *file, struct buf *list)
+static enum shoal_err add_line(struct eval *e, const struct text_lines *l, struct buf *list,
+                               struct errbuf *why)
 {
-    struct line_reader lines;
-    size_t bad_len = 0;
-    line_reader_begin(&lines, file);
-    for (bool goes_on = true; goes_on;) {
-        struct errbuf why = { 0 };
-        struct slice line = { 0 };
-        enum shoal_err rc = line_reader_next(&lines, &line, &why);
-        if (rc == SHOAL_OK) {
-            const size_t mark = strlen(BYTE_ORDER_MARK);
-            if (line.len >= mark && memcmp(line.data, BYTE_ORDER_MARK, mark) == 0) {
-                line = slice_make(line.data + mark, line.len - mark);
-            }
-            line = line_strip(line, " \t\r");
-            rc = line.len == 0 ? SHOAL_OK : add_line(e, line, lines.no, list, &why);
-            rc = rc == SHOAL_OK ? rc : err_prefix(&why, rc, "line %" PRIu64, lines.no);
-        }
-        if (rc != SHOAL_OK && rc != SHOAL_ENOTFOUND && bad_len++ < BAD_LINES_SHOWN_MAX) {
-            (void)cli_fail(err_why(&why, rc));
-        }
-        goes_on = rc == SHOAL_OK || rc == SHOAL_EINVAL || rc == SHOAL_EPARSE;
+    SCOPED(json_free) struct json_doc *doc = NULL;
+    TRY(json_parse(l->line, &doc, why));
+    return add_question(e, json_root(doc), "line", l->number, list, why);
+}
+
+/* Tells of a bad question, and counts it. Returns whether the next one is worth reading. */
+static bool tell(enum shoal_err rc, const char *unit, uint64_t number, struct errbuf *why,
+                 size_t *bad_len)
+{
+    if (rc != SHOAL_OK && (*bad_len)++ < BAD_LINES_SHOWN_MAX) {
+        (void)cli_fail(err_why(why, err_prefix(why, rc, "%s %" PRIu64, unit, number)));
     }
-    line_reader_release(&lines);
+    err_clear(why);
+    return rc == SHOAL_OK || rc == SHOAL_EINVAL || rc == SHOAL_EPARSE;
+}
+
+/* The text is JSON Lines or one list. Returns the number of bad questions. */
+static size_t read_questions(struct eval *e, struct slice text, struct buf *list)
+{
+    SCOPED(json_free) struct json_doc *doc = NULL;
+    struct errbuf why = { 0 };
+    size_t bad_len = 0;
+    bool goes_on = true;
+    if (!line_begins(line_trim(text), "[")) {
+        for (struct text_lines l = lines_of(text); goes_on && lines_next(&l);) {
+            goes_on = line_is_blank(l.line) ||
+                      tell(add_line(e, &l, list, &why), "line", l.number, &why, &bad_len);
+        }
+        return bad_len;
+    }
+    const enum shoal_err rc = json_parse(text, &doc, &why);
+    if (rc != SHOAL_OK) {
+        (void)cli_fail(err_why(&why, err_prefix(&why, rc, "the list of questions")));
+        return 1;
+    }
+    struct json_value v;
+    struct json_iter it = json_iter(json_root(doc));
+    for (uint64_t number = 1; goes_on && json_next(&it, NULL, &v); number++) {
+        const enum shoal_err added = add_question(e, v, "question", number, list, &why);
+        goes_on = tell(added, "question", number, &why, &bad_len);
+    }
     return bad_len;
+}
+
+static enum shoal_err read_text(const char *path, struct buf *text, struct errbuf *why)
+{
+    char block[BUFSIZ];
+    bool is_guess = false;
+    FILE *file = transfer_is_std(path) ? stdin : fopen(path, "rbe");
+    if (file == NULL) {
+        return err_errno(why, errno, "opening %s", path);
+    }
+    while (text->failed == SHOAL_OK && !feof(file) && !ferror(file)) {
+        (void)buf_append(text, block, fread(block, 1, sizeof(block), file));
+    }
+    const int problem = ferror(file) ? errno : 0;
+    if (file != stdin) {
+        (void)fclose(file);
+    }
+    TRY(problem != 0 ? err_errno(why, problem, "reading %s", path) : text->failed);
+    TRY_PREFIX(encoding_decode_strictly(text, &is_guess, why), why, "%s", path);
+    if (is_guess) {
+        cli_notef("the encoding of %s is guessed; if letters are wrong, save it as UTF-8", path);
+    }
+    return SHOAL_OK;
 }
 
 void eval_release(struct eval *e)
@@ -206,16 +245,11 @@ void eval_release(struct eval *e)
 int eval_read_questions(struct eval *e, const char *path)
 {
     struct errbuf why = { 0 };
-    FILE *file = transfer_is_std(path) ? stdin : fopen(path, "rbe");
-    if (file == NULL) {
-        return cli_fail(err_why(&why, err_errno(&why, errno, "opening %s", path)));
-    }
+    SCOPED(buf_release) struct buf text = buf_make(EVAL_BYTES_MAX);
+    CLI_TRY(cli_report(read_text(path, &text, &why), &why));
     struct buf list = buf_make(EVAL_QUESTIONS_MAX * sizeof(*e->questions));
     e->arena = arena_make(EVAL_BYTES_MAX);
-    const size_t bad_len = read_lines(e, file, &list);
-    if (file != stdin) {
-        (void)fclose(file);
-    }
+    const size_t bad_len = read_questions(e, buf_slice(&text), &list);
     size_t bytes = 0;
     e->questions = (void *)buf_detach(&list, &bytes);
     e->questions_len = bytes / sizeof(*e->questions);

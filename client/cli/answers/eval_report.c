@@ -233,7 +233,7 @@ static int print_figures(const struct eval *e, const struct eval_report *r)
 
 static void print_failure(const struct eval_question *q)
 {
-    printf("line %" PRIu64 ": ", q->line);
+    printf("%s %" PRIu64 ": ", q->unit, q->line);
     cli_put_line(q->key.question);
     printf("\n    wanted: %s", q->key.accepted_len == 0 ? "no answer" : "");
     for (size_t i = 0; i < q->key.accepted_len; i++) {

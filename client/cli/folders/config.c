@@ -2,6 +2,7 @@
  * lines as they are, so it also works on a file with a bad line. */
 #include "client/cli/folders/config.h"
 
+#include "base/encoding.h"
 #include "base/scan.h"
 #include "client/cli/core/command.h"
 #include "client/cli/core/options.h"
@@ -136,9 +137,11 @@ static bool is_line_of(struct slice line, const char *name)
 static struct slice find_value(struct slice text, const char *name, const char *beginning)
 {
     for (struct text_lines l = lines_of(text); lines_next(&l);) {
-        struct slice value = l.line;
-        if (is_line_of(line_take(&value, '='), name) && line_begins(line_trim(value), beginning)) {
-            return line_trim(value);
+        struct slice value;
+        (void)config_value(l.line, &value); /* A bad line can be removed too. */
+        if (is_line_of(l.line, name) && line_begins(value, beginning)) {
+            (void)line_take(&l.line, '=');
+            return line_trim(l.line);
         }
     }
     return SLICE_LIT("");
@@ -152,7 +155,14 @@ static enum shoal_err add_line(struct settings_change *c, const char *name, cons
         return err_set(why, SHOAL_EINVAL, "%s: give one line of text, with no # after a blank",
                        name);
     }
-    return buf_printf(&c->added, "%s = %s%s\n", name, variable, value);
+    const size_t begin = c->added.len;
+    struct slice read;
+    TRY(buf_printf(&c->added, "%s = %s%s\n", name, variable, value));
+    if (!config_value(line_from(buf_slice(&c->added), begin), &read) ||
+        read.len < strlen(variable) + line_trim(slice_from_str(value)).len) {
+        return err_set(why, SHOAL_EINVAL, "%s: give the value without quotes around it", name);
+    }
+    return SHOAL_OK;
 }
 
 /* Keys come and go with their providers. */
@@ -311,6 +321,7 @@ static enum shoal_err change_locked(struct settings_change *c, const char *path,
 {
     const struct disk *disk = disk_real();
     TRY(access(path, F_OK) == 0 ? disk->read_whole(disk->arg, path, &c->before, why) : SHOAL_OK);
+    TRY_PREFIX(encoding_decode_strictly(&c->before, NULL, why), why, "%s", path);
     if (value != NULL || find_value(buf_slice(&c->before), c->name, "").len == 0) {
         TRY(refuse_name(c->name, why));
     }
