@@ -172,8 +172,9 @@ def test_each_part_of_a_long_query_has_the_prefix(gateway, provider):
 
 def test_a_short_text_that_a_provider_still_cuts_is_told(running, shoal, tmp_path):  # noqa: F811
     def run(*words):
-        return subprocess.run([BIN / "shoal", "--url", url, *words], text=True,
-                              capture_output=True, check=True).stderr
+        return subprocess.run(
+            [BIN / "shoal", "--url", url, *words], text=True, capture_output=True, check=True
+        ).stderr
 
     server = running[1]
     url = f"http://{server.http}"
@@ -253,7 +254,7 @@ def test_a_model_that_has_reasoned_unannounced_is_held_back_from_then_on(running
 def test_the_first_answer_of_a_model_that_does_not_reason_is_streamed(running, provider):
     is_read = threading.Event()
     waits = []
-    pause = lambda _: waits.append(is_read.wait(scaled(30)))  # noqa: E731
+    pause = lambda _: waits.append(is_read.wait(scaled(30)))
     provider.plan(CHAT, stream(chunk(content="Here"), pause, chunk("stop", content="."), DONE))
     body = {"model": "plain-chat", "messages": [{"role": "user", "content": "Where?"}]}
     url = f"http://{running[1].http}/api/chat"
