@@ -59,7 +59,7 @@
 struct extract_job {
     const char *name;
     const char *type;
-    const char *ocr; /* its setting */
+    const char *ocr;      /* its setting */
     const char *encoding; /* as in struct extract_source; may be empty */
     bool loads_ocr;
     bool for_people;

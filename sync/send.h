@@ -46,8 +46,8 @@ enum send_kind {
 struct send_text {
     struct ingest_file *file; /* outlives the sender, which tells there how it went */
     enum send_kind kind;
-    const char *ocr;  /* the setting; outlives the sender */
-    const char *type; /* likewise */
+    const char *ocr;      /* the setting; outlives the sender */
+    const char *type;     /* likewise */
     const char *encoding; /* likewise; may be NULL */
     struct buf text;
     struct buf warnings; /* these two as in struct extract_part */
