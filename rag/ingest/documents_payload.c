@@ -3,6 +3,7 @@
 #include "base/json/json_body.h"
 #include "base/json/json_literal.h"
 #include "base/point/hidden_members.h"
+#include "base/scan.h"
 #include "query/readers.h"
 #include "rag/backlog.h"
 #include "rag/ingest/documents_reuse.h"
@@ -85,28 +86,13 @@ void documents_put_record(struct json_writer *w, const struct documents_batch *b
              KV_IF(d->has_if_version || record->first->has_if_version, KV("request", request)));
 }
 
-/* The members that one version of a document may have and the next may lack, with the same facts.
+/* Of what the two functions above write, a version may lack these although its facts are the same.
  */
 static bool is_of_one_version(struct slice name)
 {
-    static const char *const names[] = { "pages",
-                                         "reader",
-                                         "modified",
-                                         "file_follows",
-                                         "warnings",
-                                         "type",
-                                         "chunk_words",
-                                         "original",
-                                         "request",
-                                         "file",
-                                         DOCUMENT_GIVEN_FIELDS,
-                                         DOCUMENT_FILE_METADATA };
-    for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
-        if (slice_is(name, names[i])) {
-            return true;
-        }
-    }
-    return false;
+    return line_is_one_of(name, "pages reader modified file_follows warnings type chunk_words "
+                                "original request file " PENDING_CONVERSION
+                                " " DOCUMENT_GIVEN_FIELDS " " DOCUMENT_FILE_METADATA);
 }
 
 enum shoal_err documents_without_record(struct slice head, struct arena *arena, struct slice *out)
