@@ -257,8 +257,8 @@ struct docling_grid {
 static enum shoal_err place_cells(struct json_value data, struct arena *arena,
                                   struct docling_grid *g)
 {
-    struct json_value cells = data;
-    (void)json_get(data, "table_cells", &cells);
+    struct json_value cells;
+    TRY(json_get(data, "table_cells", &cells) ? SHOAL_OK : SHOAL_EPROTO);
     g->rows = json_u32_or(data, "num_rows", 0);
     g->columns = json_u32_or(data, "num_cols", 0);
     TRY(g->rows * g->columns <= TABLE_PLACES_MAX ? SHOAL_OK : SHOAL_ETOOBIG);
@@ -269,10 +269,16 @@ static enum shoal_err place_cells(struct json_value data, struct arena *arena,
     memset(g->places, 0, g->rows * g->columns * sizeof(*g->places));
     struct json_iter it = json_iter(cells);
     for (uint32_t i = 0; json_next(&it, NULL, &g->cells[i]); i++) {
-        const size_t top = json_u32_or(g->cells[i], "start_row_offset_idx", 0);
-        const size_t bottom = json_u32_or(g->cells[i], "end_row_offset_idx", 0);
-        const size_t left = json_u32_or(g->cells[i], "start_col_offset_idx", 0);
-        const size_t right = json_u32_or(g->cells[i], "end_col_offset_idx", 0);
+        uint32_t top = 0;
+        uint32_t bottom = 0;
+        uint32_t left = 0;
+        uint32_t right = 0;
+        if (g->rows * g->columns == 0 || !json_get_u32(g->cells[i], "start_row_offset_idx", &top) ||
+            !json_get_u32(g->cells[i], "end_row_offset_idx", &bottom) ||
+            !json_get_u32(g->cells[i], "start_col_offset_idx", &left) ||
+            !json_get_u32(g->cells[i], "end_col_offset_idx", &right)) {
+            return SHOAL_EPROTO;
+        }
         for (size_t row = top; row < bottom && row < g->rows; row++) {
             for (size_t column = left; column < right && column < g->columns; column++) {
                 g->places[(row * g->columns) + column] = i + 1;

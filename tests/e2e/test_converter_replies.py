@@ -310,3 +310,5 @@ def test_docling_s_other_items_arrive_and_a_loop_ends(rig: Rig) -> None:
     assert passage_with(document, "Tern")["boxes"]
     tree["body"]["children"].append({"$ref": "#/texts/999"})
     refusal(rig, "docling", with_result(replies, result))
+    del tree["body"]["children"][-1], tree["tables"][0]["data"]["num_rows"]
+    refusal(rig, "docling", with_result(replies, result))
