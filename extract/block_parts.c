@@ -190,6 +190,7 @@ void block_parts__copy(struct parted_blocks *p, const struct document *d, unsign
         if (b.kind == BLOCK_HEADING) {
             b.number = b.number + levels < DOCUMENT_LEVELS ? b.number + levels : DOCUMENT_LEVELS;
         }
+        p->follows_cut = goes_on;
         goes_on = goes_on && b.kind == BLOCK_HEADING &&
                   slice_equal(block_text(d, &b), buf_slice(&p->headings[b.number - 1]));
         if (may_cut && block_parts__is_full(p)) {

@@ -18,6 +18,7 @@ struct parted_blocks {
     /* Is called when the copy of a table has been opened. It may be NULL. */
     void (*on_table)(struct parted_blocks *p, const struct document *d, const struct block *table);
     void *on_table_arg;
+    bool follows_cut; /* The block that is copied is the first of a document that goes on. */
 };
 
 void block_parts__init(struct parted_blocks *p, struct part_writer *out);

@@ -57,8 +57,9 @@ static void prove(struct parted_blocks *p, const struct document *d, const struc
     for (uint32_t i = table->first; i < table->first + table->len; i++) {
         names = hash64_seeded(d->columns[i].name.data, d->columns[i].name.len, names + 1);
     }
-    const bool goes_on = c->last_page + 1 == p->place.page && c->ledger.columns == width &&
-                         c->ledger.open > 0;
+    const bool goes_on = c->ledger.columns == width &&
+                         ((p->follows_cut && names == c->names) ||
+                          (c->last_page + 1 == p->place.page && c->ledger.open > 0));
     if (!p->writer.repeats && (!goes_on || names != c->names)) {
         c->proof.is_confirmed = false;
         block_writer_prove(&p->writer, goes_on ? &c->proof : NULL, false);

@@ -345,6 +345,7 @@ static enum shoal_err put_table(struct docling *d, struct json_value item, struc
     for (size_t i = 0; i < grid.rows * grid.columns; i++) {
         (void)buf_append_str(&html, i % grid.columns == 0 ? "<tr>" : "");
         print_cell(d, &grid, i / grid.columns, i % grid.columns, &html);
+        (void)buf_append_str(&html, (i + 1) % grid.columns == 0 ? "</tr>" : "");
     }
     TRY(buf_append_str(&html, "</table>"));
     if (json_next(&sources, NULL, &source)) {

@@ -275,6 +275,24 @@ def test_a_job_outlasts_a_failed_poll_but_not_its_own_failure_or_the_timeout(rig
     assert "in time" in refusal(rig, "docling-slow", [submitted, *[state("started")] * 99])
 
 
+def cell(text: str, row: int, column: int, width: int = 1) -> dict[str, Any]:
+    return {"text": text, "start_row_offset_idx": row, "end_row_offset_idx": row + 1,
+            "start_col_offset_idx": column, "end_col_offset_idx": column + width,
+            "column_header": row == 0}
+
+
+def test_a_table_of_several_parts_keeps_its_head_and_rows(rig: Rig) -> None:
+    replies, result = recording("docling", "sales.xlsx")
+    rows = [("Item", "Amount"), *((f"r{n}" + " " * 500 + "x", "1") for n in range(2500))]
+    result["document"]["json_content"]["tables"][0]["data"] = {
+        "num_rows": len(rows), "num_cols": 2,
+        "table_cells": [cell(row[k], n, k) for n, row in enumerate(rows) for k in (0, 1)]}
+    rig.convert("docling", "sales.xlsx", with_result(replies, result))
+    tables = rig.ok("POST", "/tables", {})["tables"]
+    assert [source["rows"] for table in tables for source in table["sources"]
+            if source["sheet"] == "Sales 2023"] == [2500], tables
+
+
 def test_docling_s_other_items_arrive_and_a_loop_ends(rig: Rig) -> None:
     replies, result = recording("docling", "report.pdf")
     tree = result["document"]["json_content"]
@@ -283,11 +301,6 @@ def test_docling_s_other_items_arrive_and_a_loop_ends(rig: Rig) -> None:
     def add(kind: str, label: str, **members: Any) -> dict[str, str]:
         tree.setdefault(kind, []).append({"label": label, "prov": first["prov"], **members})
         return {"$ref": f"#/{kind}/{len(tree[kind]) - 1}"}
-
-    def cell(text: str, row: int, column: int, width: int = 1) -> dict[str, Any]:
-        return {"text": text, "start_row_offset_idx": row, "end_row_offset_idx": row + 1,
-                "start_col_offset_idx": column, "end_col_offset_idx": column + width,
-                "column_header": row == 0}
 
     caption = add("texts", "caption", text="Figure 1: Tides")
     tree["body"]["children"] = [
