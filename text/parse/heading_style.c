@@ -411,7 +411,24 @@ static const struct block *find_title(const struct styled_document *s)
     return title;
 }
 
-/* A bare number has the evidence of the heading below it, so the list is walked backwards. */
+/* Tells whether the heading stands over a table and would label no prose. As a paragraph it would
+ * let that table pass for the rest of the one before. */
+static bool heads_only_table(const struct styled_document *s, const struct block *own)
+{
+    const struct block *b = own + 1, *end = s->d.blocks + s->d.blocks_len;
+    if (b == end || b->kind != BLOCK_TABLE) {
+        return false;
+    }
+    for (; b < end && b->kind != BLOCK_HEADING; b++) {
+        if (b->kind == BLOCK_PARAGRAPH && b->end - b->begin >= PROSE_BYTES) {
+            return false;
+        }
+    }
+    return b == end || b->number <= own->number;
+}
+
+/* What stays depends on the headings below, so the list is walked backwards. A bare number has the
+ * evidence of the next one. */
 static void demote_refused(const struct styled_document *s)
 {
     const struct block *title = find_title(s);
@@ -420,7 +437,8 @@ static void demote_refused(const struct styled_document *s)
         const bool numbers_next = is_bare(e) && e->index + 1 < s->d.blocks_len &&
                                   b[1].kind == BLOCK_HEADING;
         const bool stays = b == title ? !e->is_refused || b->number == 1 || e->index == 0
-                                      : !e->is_refused && (e->has_evidence || numbers_next);
+                                      : !e->is_refused && (e->has_evidence || numbers_next ||
+                                                           (is_guess(b) && heads_only_table(s, b)));
         if (is_guess(b) && !stays) {
             b->kind = BLOCK_PARAGRAPH, b->number = 0, b->is_guessed = false;
         }
