@@ -82,7 +82,7 @@ THIRD_PARTY = {
     "microhttpd.h": "server",
     "gnutls/": ("base", "server"),
     "nghttp2/": "server",
-    "libdeflate.h": ("server", "extract"),
+    "libdeflate.h": ("server", "extract", "text"),
     "zstd.h": "server",
     "sqlite3.h": "rag",
     "cmark": "text",

@@ -5,7 +5,7 @@ file(GLOB parsers CONFIGURE_DEPENDS parse/*.c)
 
 shoal_room(text
     DEPENDS base
-    LINKS Shoal::utf8proc Shoal::stemmer
+    LINKS Shoal::utf8proc Shoal::stemmer Shoal::deflate
     EXCLUDE ${parsers})
 shoal_hot_files(chunk/unit.c encoded.c place.c)
 

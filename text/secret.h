@@ -6,6 +6,8 @@
  * every hit, and a person sorts out the examples. Here a hit costs the whole file, so the last two
  * signs count only in a file that consists of settings, and not in prose or programs.
  *
+ * A gzip file is judged as the file that it holds, by name and by content.
+ *
  * Pure. Threads: any. */
 #ifndef SHOAL_TEXT_SECRET_H
 #define SHOAL_TEXT_SECRET_H

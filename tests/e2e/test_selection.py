@@ -2,6 +2,7 @@
 or reaches the provider. All secrets here are made up."""
 
 import base64
+import gzip
 import io
 import json
 import subprocess
@@ -67,6 +68,21 @@ def test_secrets_are_skipped_and_named_in_the_report(rig, c, here, words):
     assert "d/in/app.yml holds a password or token" in err
     (line,) = (line for line in err.splitlines() if "as files of secrets" in line)
     assert "d/prod.env" in line and "d/id_rsa" in line and "d/link.txt" in line
+
+
+def test_a_gzip_file_is_judged_as_the_file_that_it_holds(rig, c, here):
+    packed = {"old.env.gz": gzip.compress(b"A=madeup4"),
+              "app.yml.gz": gzip.compress(b"db:\n") + gzip.compress(b"  password: madeup5\n"),
+              "tide.txt.gz": gzip.compress(b"The tide is low.")}
+    with zipfile.ZipFile(here.path / "d/all.zip", "w") as archive:
+        for name, data in packed.items():
+            (here.path / "d" / name).write_bytes(data)
+            archive.writestr(name, data)
+    assert "d/app.yml.gz holds a password or token" in here.ingest("d")[1]
+    assert below(c) == {*PLAIN, "tide.txt.gz", "all.zip"}
+    assert "tide" in sent(rig) and "madeup" not in sent(rig)
+    here.ingest("d/app.yml.gz")
+    assert "app.yml.gz" in below(c)
 
 
 def test_only_a_name_takes_a_secret_in_and_a_sync_removes_it_again(c, here):
