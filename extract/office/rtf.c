@@ -131,7 +131,12 @@ static void decode(struct rtf *r)
             buf_append(&r->decoded, bytes, letter__put(bytes, (unsigned char)r->bytes.data[i]));
         }
     } else if (!encoding_append(buf_slice(&r->bytes), slice_from_str(label), &r->decoded)) {
+        const size_t before = r->decoded.len;
         (void)encoding_append(buf_slice(&r->bytes), SLICE_LIT("cp1252"), &r->decoded);
+        if (r->decoded.len - before != r->bytes.len) { /* It has more than ASCII. */
+            markup_warn(r->out, "the code page %d is unknown, so letters may be wrong",
+                        present_group(r)->code_page);
+        }
     }
     put_text(r, buf_slice(&r->decoded));
     buf_reset(&r->decoded);

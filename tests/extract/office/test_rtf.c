@@ -17,6 +17,17 @@ static void test_letters_of_all_code_pages(void **state)
         "\xE2\x80\x94{x}</p>\n");
 }
 
+static void test_an_unknown_code_page_is_named(void **state)
+{
+    (void)state;
+    struct converted c;
+    assert_int_equal(
+        convert(&c, "test.rtf", NULL, SLICE_LIT("{\\rtf1\\ansi\\ansicpg4711 Caf\\'e9\\par}")),
+        SHOAL_OK);
+    assert_non_null(strstr(c.warnings, "code page 4711"));
+    buf_release(&c.text);
+}
+
 static void test_structure_is_kept(void **state)
 {
     (void)state;
@@ -68,6 +79,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_letters_of_all_code_pages),
+        cmocka_unit_test(test_an_unknown_code_page_is_named),
         cmocka_unit_test(test_structure_is_kept),
         cmocka_unit_test(test_tables_have_merged_cells),
         cmocka_unit_test(test_damaged_text_ends_where_it_ends),
