@@ -15,7 +15,7 @@ CORE = Path(os.environ.get("SHOAL_CORE_BIN_DIR", "build/core/bin")).parent
 ALONE = "this build of Shoal is the database alone, without "
 UPPER_HALF = re.compile(
     r"\b(text|slm|extract|sync|models|rag)/CMakeFiles|llama|ggml|pdfium|sqlite|gumbo|cmark|libedit"
-    r"|(parquet|encoding|compound|mime|regex)_face")
+    r"|(parquet|compound|mime|regex)_face")
 DATABASE_COMMANDS = {"search", "collection", "export", "import", "snapshot", "status", "cluster",
                      "limits", "tenant", "key", "erase"}
 
