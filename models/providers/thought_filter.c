@@ -12,6 +12,7 @@ static const char *const marks[][MARK_SIDES] = {
     { "<think>", "</think>" },
     { "<thinking>", "</thinking>" },
     { "<thought>", "</thought>" },
+    { "<reasoning>", "</reasoning>" },
     { "<seed:think>", "</seed:think>" },
     { "[THINK]", "[/THINK]" },
     { "◁think▷", "◁/think▷" },

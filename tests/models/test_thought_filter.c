@@ -60,6 +60,7 @@ static void expect(struct thought_rules rules, const char *text, const char *tho
 static void test_marked_reasoning_is_taken_out(void **)
 {
     expect(own, "\n<think>Is it <4? </thin</think>\n\nIt is 4.", "Is it <4? </thin", "It is 4.");
+    expect(clients, "<reasoning>a</reasoning>Yes.", "a", "Yes.");
     expect(clients, "[THINK]a</think>b[/THINK] Yes [1].", "a</think>b", "Yes [1].");
     expect(clients, "<think>a</think>\n<think>b</think>Yes", "ab", "Yes");
     expect(own, "◁think▷a◁/think▷Yes", "a", "Yes");
