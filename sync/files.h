@@ -47,6 +47,7 @@ struct ingest_file {
     size_t chunks;       /* so far */
     uint64_t tail_rows;  /* likewise: rows of large tables that are not embedded */
     bool is_refused;
+    bool is_warned_of; /* The report has counted it for that. */
     /* Another thread may withdraw it. Once `requests` is 0 after that, nothing more is stored. */
     atomic_bool is_withdrawn;
     atomic_uint requests; /* under way that may carry it */

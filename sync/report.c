@@ -105,9 +105,11 @@ void report_note_of(struct ingest_report *r, enum ingest_note note, const char *
          &(struct ingest_event){ .kind = INGEST_NOTE, .path = path, .text = text, .note = note });
 }
 
-void report_warnings(struct ingest_report *r, const char *path, struct slice warnings)
+void report_warnings(struct ingest_report *r, const char *path, struct slice warnings,
+                     bool *is_counted)
 {
-    count(r, &r->sums.warned, warnings.len > 0);
+    count(r, &r->sums.warned, warnings.len > 0 && !*is_counted);
+    *is_counted |= warnings.len > 0;
     for (struct text_lines l = lines_of(warnings); lines_next(&l);) {
         char text[sizeof("warning: ") + EXTRACT_WARNING_BYTES_MAX];
         (void)snprintf(text, sizeof(text), "warning: %.*s", (int)l.line.len, l.line.data);

@@ -74,8 +74,10 @@ void report_note(struct ingest_report *r, const char *path, const char *text);
 /* A note that programs can tell from others. */
 void report_note_of(struct ingest_report *r, enum ingest_note note, const char *path,
                     const char *text);
-/* The warnings of a file's reader, a line each. They become notes that begin with "warning: ". */
-void report_warnings(struct ingest_report *r, const char *path, struct slice warnings);
+/* The warnings of a file's reader, a line each. They become notes that begin with "warning: ". A
+ * file counts once, by *is_counted. */
+void report_warnings(struct ingest_report *r, const char *path, struct slice warnings,
+                     bool *is_counted);
 /* `status` is that of the server's reply. */
 void report_stored(struct ingest_report *r, size_t chunks, struct slice status);
 void report_unchanged(struct ingest_report *r);

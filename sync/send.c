@@ -120,14 +120,15 @@ static void check_original(struct sender *s, const struct send_text *t, struct j
     }
 }
 
-static void warn_of_tail(struct sender *s, const struct ingest_file *file)
+static void warn_of_tail(struct sender *s, struct ingest_file *file)
 {
     char text[160];
     const int len = snprintf(text, sizeof(text),
                              "%" PRIu64 " rows of a large table are not embedded, except for their "
                              "cells of prose; keywords and SQL find them",
                              file->tail_rows);
-    report_warnings(s->report, file->path, slice_make(text, file->tail_rows > 0 ? (size_t)len : 0));
+    report_warnings(s->report, file->path, slice_make(text, file->tail_rows > 0 ? (size_t)len : 0),
+                    &file->is_warned_of);
 }
 
 static void take_result(struct sender *s, const struct send_text *t, struct json_value v)
@@ -168,12 +169,12 @@ static void take_result(struct sender *s, const struct send_text *t, struct json
              json_next(&it, NULL, &one) && json_string(one, &line);) {
             if (t->warnings.len == 0 ||
                 memmem(t->warnings.data, t->warnings.len, line.data, line.len) == NULL) {
-                report_warnings(s->report, file->path, line);
+                report_warnings(s->report, file->path, line, &file->is_warned_of);
             }
         }
     }
     if (t->is_last && !file->is_refused) {
-        report_warnings(s->report, file->path, buf_slice(&t->warnings));
+        report_warnings(s->report, file->path, buf_slice(&t->warnings), &file->is_warned_of);
         check_original(s, t, v);
         warn_of_tail(s, file);
         if (file->chunks == 0 && file->was_stored) {

@@ -239,7 +239,8 @@ def test_only_arithmetic_confirms_a_table(rig: Rig, text: str, total: float,
 def test_ingest_sends_the_file_and_tries_a_failed_one_again(rig: Rig) -> None:
     (rig.folder / "good.odd").write_bytes(b"\0\1\n" + json.dumps({"say": PAGES}).encode())
     (rig.folder / "bad.pdf").write_bytes(file(exit=3))
-    assert rig.ingest("good.odd", "bad.pdf").count("exit code 3") == 1
+    said = rig.ingest("good.odd", "bad.pdf")
+    assert said.count("exit code 3") == 1 and ", 1 with warnings" in said
     assert rig.pages("good.odd") == {"quay": 1, "Mooring": 3}
     assert "file" not in rig.ok("GET", "/documents/good.odd")
     rig.ingest("good.odd", "bad.pdf")
