@@ -102,7 +102,7 @@ static const struct operation documents[] = {
       OPTIONS_READ | OPTION_TENANT, READS, .handler = &show_document_handler },
     { "put_file", "PUT", "/v1/collections/{c}/files/{id}", NEEDS_WRITE, OPTION_TIMEOUT,
       SLOW | REPEATABLE, .handler = &put_file_handler, .route = rest_put_file },
-    { "select_files", "POST", "/v1/collections/{c}/documents/select", NEEDS_WRITE, OPTION_TIMEOUT,
+    { "select_files", "POST", "/v1/collections/{c}/documents/select", NEEDS_READ, OPTION_TIMEOUT,
       READS | SLOW, .handler = &select_files_handler },
     { "get_file", "GET", "/v1/collections/{c}/files/{id}", NEEDS_READ, OPTIONS_READ | OPTION_TENANT,
       READS | SLOW, .handler = &get_file_handler, .route = rest_get_file, .form = ROUTE_BARE },
