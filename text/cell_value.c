@@ -3,6 +3,7 @@
 #include "base/scan.h"
 #include "base/utf8.h"
 #include "text/date_cell.h"
+#include "text/styled.h"
 
 #include <ctype.h>
 #include <inttypes.h>
@@ -31,6 +32,7 @@ static struct slice keep(struct cell_reader *r, struct slice known)
  * write '12 and ="12" to keep a spreadsheet from changing a cell. */
 static struct slice plain_digits(struct cell_reader *r, struct slice text)
 {
+    text = styled_without_struck(text);
     if (text.len > 0 && memchr(text.data, 0xEF, text.len) != NULL) {
         for (size_t at = 0; at < text.len;) {
             const struct utf8_step step = utf8_step(text.data + at, text.len - at);
@@ -302,7 +304,8 @@ void cell_value__read(struct cell_reader *r, struct document_cell *cell, struct 
         if (!read_number(r, cell, text, column) && !read_date(r, cell, text, column)) {
             read_duration(r, cell, text);
         }
-    } else if (cell_value__is_nil(cell->text)) {
+    } else if (cell_value__is_nil(cell->text) ||
+               (cell->text.len > 0 && styled_without_struck(cell->text).len == 0)) {
         cell->type = CELL_NIL;
     } else if (WORD_IS_AMONG(cell->text, truths)) {
         cell->type = CELL_BOOLEAN;
@@ -367,7 +370,7 @@ bool cell_value__is_nil(struct slice text)
 bool cell_value__is_date(struct slice text)
 {
     struct date_readings d;
-    return find_readings(text, &d);
+    return find_readings(styled_without_struck(text), &d);
 }
 
 double cell_value__number(const struct document_cell *cell)

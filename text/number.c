@@ -2,6 +2,7 @@
 
 #include "base/scan.h"
 #include "text/date.h"
+#include "text/styled.h"
 
 #include <math.h>
 #include <stdio.h>
@@ -260,7 +261,7 @@ static struct slice without_footnote(struct slice text)
 
 bool number_parse(struct slice text, enum decimal_mark mark, struct quantity *out)
 {
-    struct slice rest = without_footnote(line_trim(text));
+    struct slice rest = without_footnote(styled_without_struck(line_trim(text)));
     bool has_minus = false;
     bool has_bracket = false;
     *out = (struct quantity){ .value = 0 };

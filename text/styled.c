@@ -181,3 +181,16 @@ void styled_resolve(struct buf *text, size_t begin)
     buf_release(&holds.text);
     buf_release(&struck.text);
 }
+
+struct slice styled_without_struck(struct slice text)
+{
+    if (text.len == 0 || text.data[text.len - 1] != ']') {
+        return text;
+    }
+    const char *open = memmem(text.data, text.len, STRUCK_OPEN, strlen(STRUCK_OPEN));
+    const size_t len = open == NULL ? 0 : (size_t)(open - text.data);
+    if (open == NULL || memchr(open, ']', text.len - len - 1) != NULL) {
+        return text;
+    }
+    return slice_make(text.data, len - (len > 0 && open[-1] == ' '));
+}

@@ -30,5 +30,7 @@ void styled_append(struct buf *to, unsigned style, struct slice text);
 void styled_strike(struct buf *text, size_t begin);
 /* Rewrites the text from the offset `begin` on. */
 void styled_resolve(struct buf *text, size_t begin);
+/* Returns a resolved text without the struck words that end it. */
+struct slice styled_without_struck(struct slice text);
 
 #endif

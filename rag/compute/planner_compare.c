@@ -1,6 +1,7 @@
 /* The condition that compares one column with another, as in "stock below the minimum". The second
  * column is called the yardstick. */
 #include "rag/compute/planner_state.h"
+#include "rag/tables/column_numbers.h"
 #include "rag/tables/unit.h"
 
 #include <strings.h>
@@ -99,13 +100,11 @@ static double find_ratio(const struct typed_column *from, const struct typed_col
     if (from->has_sure_units || to->has_sure_units) {
         const struct typed_column *other = from->has_sure_units ? to : from;
         return from->unit_column == to->unit_column ||
-               (other->unit.len == 0 && !other->has_mixed_units);
+               (column_numbers_unit(other).len == 0 && !other->has_mixed_units);
     }
-    const struct cell_unit a = unit_read(from->unit);
-    const struct cell_unit b = unit_read(to->unit);
-    return from->has_mixed_units || to->has_mixed_units       ? 0
-           : a.kind == UNIT_UNKNOWN || b.kind == UNIT_UNKNOWN ? 1
-                                                              : unit_ratio(a, b);
+    return from->has_mixed_units || to->has_mixed_units
+               ? 0
+               : unit_ratio_of_columns(column_numbers_unit(from), column_numbers_unit(to));
 }
 
 bool planner__compare_columns(struct query_planner *p)

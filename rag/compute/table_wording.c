@@ -79,6 +79,7 @@ static void take_form(const struct table *t, const struct selected_item *items, 
             const bool is_kept = slice_equal(n.unit, unit) || n.unit.len == 0;
             n.decimals = is_kept && column->unit_ratios == NULL ? n.decimals : 0;
             n.unit = slice_equal(n.currency, unit) ? SLICE_LIT("") : unit;
+            n.currency = unit_read(n.unit).kind == UNIT_MONEY ? SLICE_LIT("") : n.currency;
         }
         form->decimals = n.decimals > form->decimals && n.decimals <= ZEROS_SHOWN_MAX
                              ? n.decimals

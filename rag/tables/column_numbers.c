@@ -23,6 +23,7 @@ struct used_units {
     struct used_unit list[UNITS_MAX]; /* in the order of their first cells */
     size_t len;
     bool has_bare; /* numbers without a unit, other than 0 */
+    bool has_long; /* A number is 1000 or more, or has a fraction and no unit. */
 };
 
 static struct used_unit *find_unit(struct used_units *all, struct slice text)
@@ -44,6 +45,8 @@ static void collect_units(const struct typed_column *c, struct used_units *all)
             continue;
         }
         all->has_bare |= text.len == 0 && !slice_is(table_exact(v), "0");
+        struct slice digits = line_strip(table_exact(v), "-");
+        all->has_long |= line_take(&digits, '.').len > 3 || (text.len == 0 && digits.len > 0);
         if (text.len > 0 && all->len < UNITS_MAX && find_unit(all, text) == nullptr) {
             const bool is_bare = number_parse(v->text, DECIMAL_UNKNOWN, &shown) &&
                                  shown.unit.len + shown.currency.len == 0;
@@ -68,8 +71,8 @@ static bool states_scale(struct slice text, size_t word_len_min)
     return false;
 }
 
-/* A letter has several meanings, and its neighbours decide: "B" is a billion beside "M", and "m" a
- * minute beside "h". */
+/* A letter has several meanings, and its neighbours decide: "B" and "G" are billions beside "M",
+ * and "m" is a minute beside "h". */
 static void read_letters(struct used_units *all)
 {
     const struct cell_unit minute = unit_read(SLICE_LIT("min"));
@@ -80,7 +83,7 @@ static void read_letters(struct used_units *all)
         has_time |= unit_ratio(u->unit, minute) > 0;
     }
     for (struct used_unit *u = all->list; u < all->list + all->len; u++) {
-        if (has_scale && slice_is(u->text, "B")) {
+        if (has_scale && line_is_one_of(u->text, "B G")) {
             u->unit = unit_read(SLICE_LIT("bn"));
         } else if (has_time && slice_is(u->text, "m")) {
             u->unit = minute;
@@ -121,7 +124,10 @@ static bool has_sure_scales(const struct used_units *all, bool is_scale_stated)
             first = u->unit.factor;
         }
     }
-    return (has_several || (has_word && !all->has_bare)) && !(is_scale_stated && has_unscaled);
+    /* Counts are written out up to 999, and in thousands from there on. */
+    const bool is_shortened = all->has_bare && !all->has_long && first == 1e3;
+    return (has_several || is_shortened || (has_word && !all->has_bare)) &&
+           !(is_scale_stated && has_unscaled);
 }
 
 static void choose_targets(struct used_units *all, bool is_scale_stated)
@@ -141,6 +147,60 @@ static void choose_targets(struct used_units *all, bool is_scale_stated)
             u->target = u->unit.kind == UNIT_MONEY ? u->unit.dimension : currency;
             u->ratio = u->unit.factor;
         }
+    }
+}
+
+/* Returns what may be a unit in the brackets that end the name. "Day(s)" is a plural. */
+static struct slice unit_in_brackets(struct slice name)
+{
+    size_t at = line_ends_with_any(name, ")]") ? name.len - 1 : 0;
+    while (at > 0 && name.data[at - 1] != '(' && name.data[at - 1] != '[') {
+        at--;
+    }
+    const struct slice text = at == 0 ? SLICE_LIT("")
+                                      : slice_make(name.data + at, name.len - at - 1);
+    const bool is_plural = slice_is(text, "s") && at > 1 && name.data[at - 2] != ' ';
+    const bool is_capital = text.len == 1 && isupper((unsigned char)text.data[0]);
+    return !is_plural && (is_capital || unit_read(text).kind != UNIT_UNKNOWN) ? text
+                                                                              : SLICE_LIT("");
+}
+
+struct slice column_numbers_unit(const struct typed_column *c)
+{
+    const struct slice named = unit_in_brackets(c->name);
+    if (c->is_converted) {
+        return c->unit.len > 0 ? c->unit : SLICE_LIT(UNIT_ONES);
+    }
+    /* The reader finds only the currency in "Sales ($ million)". */
+    return c->unit.len == 0 || slice_equal(c->unit, unit_read(named).dimension) ? named : c->unit;
+}
+
+/* Bare cells are in the unit of the column's name, so the others are brought to that. "$5" under
+ * "Sales ($M)" may mean either, and stays. */
+static void target_name(struct used_units *all, struct slice named)
+{
+    const struct used_unit *stated = find_unit(all, named);
+    struct slice currency = {};
+    bool converts = false;
+    if (unit_read(named).kind == UNIT_UNKNOWN || all->len == UNITS_MAX ||
+        !(all->has_bare || (stated != nullptr && stated->is_stated))) {
+        return;
+    }
+    for (struct used_unit *u = all->list; u < all->list + all->len; u++) {
+        const bool is_money = u->unit.kind == UNIT_MONEY;
+        const double ratio = unit_ratio_of_columns(u->text, named);
+        const bool is_label = u->text.len + named.len == 2 && ratio == 1 && u != stated;
+        currency = is_money && currency.len == 0 ? u->unit.dimension : currency;
+        if (u->unit.kind != UNIT_UNKNOWN && ratio > 0 && !is_label &&
+            (!is_money || (u->unit.factor > 1 && slice_equal(currency, u->unit.dimension)))) {
+            u->target = named;
+            u->ratio = u == stated ? 0 : ratio;
+            converts = true;
+        }
+    }
+    if (converts && all->has_bare) {
+        all->list[all->len++] =
+            (struct used_unit){ .text = SLICE_LIT(""), .target = named, .ratio = 1 };
     }
 }
 
@@ -175,6 +235,7 @@ enum shoal_err column_numbers_convert(struct typed_column *c, struct slice capti
     }
     read_letters(&all);
     choose_targets(&all, states_scale(c->name, 1) || states_scale(caption, 3));
+    target_name(&all, unit_in_brackets(c->name));
     bool is_shared = !all.has_bare;
     for (const struct used_unit *u = all.list; u < all.list + all.len; u++) {
         is_shared &= u->unit.kind != UNIT_PHYSICAL && u->ratio == all.list->ratio;

@@ -4,7 +4,7 @@
  *     $900K, $1.2M    900000 and 1200000 in $
  *     2 kg, 500 g     2 and 0.5 in kg, the unit of the column's name or else of its first cell
  *
- * Private to table.c. Pure. Threads: any. */
+ * Pure. Threads: any. */
 #ifndef SHOAL_RAG_TABLES_COLUMN_NUMBERS_H
 #define SHOAL_RAG_TABLES_COLUMN_NUMBERS_H
 
@@ -14,5 +14,9 @@
  * not convert keep theirs. SHOAL_ENOMEM. */
 SHOAL_MUST_CHECK enum shoal_err column_numbers_convert(struct typed_column *c, struct slice caption,
                                                        struct arena *arena);
+
+/* Returns the unit in which a finished column meets another: that of its cells, or else what its
+ * name has in brackets, as "Depth (m)". It is empty if there is none. */
+struct slice column_numbers_unit(const struct typed_column *c);
 
 #endif

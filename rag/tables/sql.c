@@ -284,6 +284,11 @@ static enum shoal_err put_result(struct sql_tables *all, sqlite3_stmt *asked,
     json_writer_init(&w, &text);
     json_begin_array(&w);
     warn_of_query(&all->query, all->has_facets, &w);
+    if (all->converted_to.len > 0) {
+        sql_warn(&w,
+                 "terms in different units were converted to that of the first, such as \"%.*s\"",
+                 (int)all->converted_to.len, all->converted_to.data);
+    }
     for (const struct sql_table *s = all->used; s != NULL; s = s->next) {
         const struct stored_table *other = table_list_left_out(&all->list, &s->series);
         const struct stored_table *namesake = table_list_namesake(&all->list, &s->series);

@@ -196,6 +196,10 @@ void sql_query_put(const struct sql_query *q, struct buf *out)
 {
     const char *at = q->text.data;
     for (const struct sql_token *t = q->tokens; t < q->end; t++) {
+        for (size_t i = 0; i < t->products; i++) {
+            (void)buf_printf(out, "%.*s _times(", (int)(t->source.data - at), at);
+            at = t->source.data;
+        }
         if (t->added != NULL) {
             const char *table = qualified(t->added)->source.data;
             (void)buf_printf(out, "%.*s, %.*s%.*s__unit", (int)(t->source.data - at), at,
@@ -209,6 +213,11 @@ void sql_query_put(const struct sql_query *q, struct buf *out)
         } else if (t->is_written) {
             (void)buf_printf(out, "%.*s %.*s__text ", (int)(t->source.data - at), at,
                              (int)t->text.len, t->text.data);
+            at = t->source.data + t->source.len;
+        }
+        if (t->factors != NULL) {
+            (void)buf_printf(out, "%.*s%s ", (int)(t->source.data + t->source.len - at), at,
+                             t->factors);
             at = t->source.data + t->source.len;
         }
     }

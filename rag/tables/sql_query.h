@@ -22,6 +22,8 @@ struct sql_token {
     struct sql_token *open, *close; /* the parenthesis around it; that which ends this one */
     const struct sql_token *added;  /* A sum of this column ends here. */
     const char *instead;            /* SQL that replaces it, and the table's name before it */
+    const char *factors;            /* SQL that follows it and ends products; may be NULL */
+    size_t products;                /* So many begin with it. */
     bool has_like_unit;             /* It meets a column with the same unit in each row. */
     bool is_followed;               /* sql_mixing.c has seen this use of an alias. */
     bool is_written;                /* This use of a column needs its text. */

@@ -2,6 +2,7 @@
 
 #include "base/scope.h"
 #include "rag/tables/sql_mixing.h"
+#include "rag/tables/sql_terms.h"
 #include "rag/tables/sql_token.h"
 #include "rag/tables/unit.h"
 #include "rag/tables/unit_column.h"
@@ -180,49 +181,27 @@ static bool agree_by_row(struct operand a, struct operand b)
     return agree;
 }
 
-/* Handles "a > b", "a - b" and "a / b" for two columns. `own` is the unit that the left one has by
- * now. */
-static enum shoal_err convert_pair(struct operand a, struct sql_token *left,
-                                   struct sql_token *right, struct slice own)
+/* Handles "a > b", "a - b" and "a / b" for two columns whose rows differ in their unit. */
+static enum shoal_err check_pair(struct operand a, struct sql_token *left, struct sql_token *right)
 {
     const struct operand b = find_operand(a.all, right);
-    if (b.table == nullptr || !sql_is_numeric(column_of(a)) || !sql_is_numeric(column_of(b))) {
+    if (b.table == nullptr || !sql_is_numeric(column_of(a)) || !sql_is_numeric(column_of(b)) ||
+        (!sql_has_mixed_units(column_of(a)) && !sql_has_mixed_units(column_of(b)))) {
         return SHOAL_OK;
     }
     const bool is_sum = is(left + 1, "+ -");
-    if (sql_has_mixed_units(column_of(a)) || sql_has_mixed_units(column_of(b))) {
-        const bool agree = slice_equal(qualified(left) == left ? SLICE_LIT("") : left[-2].text,
-                                       qualified(right) == right ? SLICE_LIT("")
-                                                                 : right[-2].text) &&
-                           agree_by_row(a, b);
-        left->has_like_unit |= agree && !is_sum;
-        right->has_like_unit |= agree && !is_sum;
-        return agree || !is_sum || a.table != b.table || a.column == b.column
-                   ? SHOAL_OK
-                   : refuse_pair(a.all, left->text, right->text);
-    }
-    const struct cell_unit from = unit_read(column_of(b)->unit);
-    const struct cell_unit to = unit_read(own);
-    const double ratio = unit_ratio(from, to);
-    /* A query that multiplies an operand converts it itself. */
-    if (from.kind == UNIT_UNKNOWN || to.kind == UNIT_UNKNOWN || from.kind != to.kind ||
-        is(left + 1, "/") || is(qualified(left) - 1, "* /") || is(right + 1, "* /")) {
-        return SHOAL_OK;
-    }
-    if (ratio == 0) {
-        return refuse_pair(a.all, left->text, right->text);
-    }
-    if (ratio != 1) {
-        sqlite3_str *text = begin_product(right);
-        sqlite3_str_appendf(text, "%!.17g)", ratio);
-        right->instead = keep_text(a.all, text);
-    }
-    return SHOAL_OK;
+    const bool agree = slice_equal(qualified(left) == left ? SLICE_LIT("") : left[-2].text,
+                                   qualified(right) == right ? SLICE_LIT("") : right[-2].text) &&
+                       agree_by_row(a, b);
+    left->has_like_unit |= agree && !is_sum;
+    right->has_like_unit |= agree && !is_sum;
+    return agree || !is_sum || a.table != b.table || a.column == b.column
+               ? SHOAL_OK
+               : refuse_pair(a.all, left->text, right->text);
 }
 
 static enum shoal_err convert_operands(struct sql_tables *all)
 {
-    struct slice unit = SLICE_LIT("");
     size_t pairs = 0;
     for (struct sql_token *t = all->query.tokens; t < all->query.end; t++) {
         const bool has_sign = is(t + 1, ORDERINGS " = == <> != + - / between not") ||
@@ -234,7 +213,6 @@ static enum shoal_err convert_operands(struct sql_tables *all)
         if (sql_sandbox_must_stop(&all->sandbox)) {
             return sql_sandbox_error(&all->sandbox, SQLITE_INTERRUPT, all->why);
         }
-        unit = t->instead != nullptr ? unit : column_of(o)->unit;
         TRY(convert_literals(o, t));
         if (!is(t + 1, ORDERINGS " = == <> != + - /") || t[2].kind != TOKEN_NAME ||
             (column_of(o)->unit.len == 0 && !sql_has_mixed_units(column_of(o)))) {
@@ -245,7 +223,7 @@ static enum shoal_err convert_operands(struct sql_tables *all)
                            "query: has more than %d operations on two columns with units",
                            OPERANDS_MAX);
         }
-        TRY(convert_pair(o, t, t + (is(t + 3, ".") ? 4 : 2), unit));
+        TRY(check_pair(o, t, t + (is(t + 3, ".") ? 4 : 2)));
     }
     return SHOAL_OK;
 }
@@ -274,6 +252,8 @@ enum shoal_err sql_units_plan(struct sql_tables *all, bool has_facets)
     for (struct sql_token *t = all->query.tokens; t < all->query.end; t++) {
         t->instead = nullptr;
         t->added = nullptr;
+        t->factors = nullptr;
+        t->products = 0;
         t->is_written &= has_facets;
     }
     for (struct sql_table *s = all->used; s != nullptr; s = s->next) {
@@ -281,6 +261,7 @@ enum shoal_err sql_units_plan(struct sql_tables *all, bool has_facets)
     }
     all->has_facets = has_facets;
     TRY(convert_operands(all));
+    TRY(sql_terms_convert(all));
     for (struct sql_table *s = all->used; s != nullptr; s = s->next) {
         for (size_t i = 0, place = 0; i < s->loaded->table.columns_len; i++) {
             const struct typed_column *c = &s->loaded->table.columns[i];

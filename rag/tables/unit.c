@@ -24,6 +24,7 @@ static const struct known_unit {
 } known[] = {
     { "g", "k m µ μ u n", "gram gramme gramm", mass, 1 },
     { "t", "k", "tonne", mass, 1e6 },
+    { "mcg", "", "", mass, 1e-6 },
     { "kgs", "", "kilo", mass, 1e3 },
     { "lb lbs", "", "", mass, 453.59237 },
     { "oz", "", "ounce", mass, 28.349523125 },
@@ -66,6 +67,8 @@ static const struct known_unit {
     { "N", "k", "newton", "force", 1 },
     { "Pa", "h k M G", "", "pressure", 1 },
     { "bar", "m", "", "pressure", 1e5 },
+    { "°C ℃", "", "", "celsius", 1 },
+    { "°F ℉", "", "", "fahrenheit", 1 },
     { "pcs", "", "piece", "piece", 1 },
 };
 
@@ -117,6 +120,7 @@ double unit_scale(struct slice word)
         const char *names;
         double factor;
     } scales[] = {
+        { UNIT_ONES, 1 },
         { "k thousand tsd tausend", 1e3 },
         { "lakh", 1e5 },
         { "m mm mn mln mio million millionen millones", 1e6 },
@@ -203,6 +207,53 @@ double unit_ratio(struct cell_unit from, struct cell_unit to)
     const bool converts = from.kind != UNIT_UNKNOWN && from.kind == to.kind &&
                           slice_equal(from.dimension, to.dimension);
     return converts ? from.factor / to.factor : 0;
+}
+
+static double scale_or_giga(struct slice text)
+{
+    return slice_is(text, "G") ? 1e9 : unit_scale(text);
+}
+
+/* Returns what the text means beside the other one. */
+static struct cell_unit read_beside(struct slice text, struct slice beside)
+{
+    char room[UNIT_BYTES_MAX];
+    const struct cell_unit own = unit_read(text);
+    const struct cell_unit other = unit_read(beside);
+    const struct cell_unit minute = unit_read(SLICE_LIT("min"));
+    const double scale = scale_or_giga(text);
+    if (slice_is(text, "m") && unit_ratio(other, minute) > 0) {
+        return minute;
+    }
+    if (text.len == 1 && beside.len > 1 && other.kind == UNIT_PHYSICAL) {
+        const struct cell_unit small = unit_read(in_lower_case(text, room));
+        return unit_ratio(small, other) > 0 ? small : own;
+    }
+    /* A letter may also mark a note or a group, so only a sure scale makes it one. */
+    const bool is_sure = (own.kind == UNIT_SCALE && text.len > 1) || scale == 1e3;
+    const bool is_settled = (other.kind == UNIT_MONEY || other.kind == UNIT_SCALE) &&
+                            other.factor > 1 && (beside.len > 1 || other.factor == 1e3);
+    if (scale > 0 && (is_sure || is_settled)) {
+        return (struct cell_unit){ UNIT_SCALE,
+                                   other.kind == UNIT_MONEY ? other.dimension : SLICE_LIT(""),
+                                   scale };
+    }
+    return scale > 0 && own.kind != UNIT_PHYSICAL ? (struct cell_unit){ UNIT_PHYSICAL, text, 1 }
+                                                  : own;
+}
+
+double unit_ratio_of_columns(struct slice from, struct slice to)
+{
+    const struct cell_unit a = read_beside(from, to);
+    const struct cell_unit b = read_beside(to, from);
+    /* "Plan (A)" and "Plan (B)" are in neither amperes nor bytes. */
+    const bool are_labels = from.len == 1 && to.len == 1 && isupper((unsigned char)from.data[0]) &&
+                            isupper((unsigned char)to.data[0]) &&
+                            (scale_or_giga(from) == 0 || scale_or_giga(to) == 0);
+    if (a.kind != UNIT_UNKNOWN && b.kind != UNIT_UNKNOWN && slice_equal(a.dimension, b.dimension)) {
+        return a.factor / b.factor;
+    }
+    return a.kind == UNIT_UNKNOWN || b.kind == UNIT_UNKNOWN || are_labels;
 }
 
 double unit_ratio_of_literal(struct slice from, struct slice to)

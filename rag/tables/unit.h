@@ -10,6 +10,8 @@
 
 #include "base/slice.h"
 
+#define UNIT_ONES "ones" /* the scale of numbers whose own scales have been applied */
+
 enum unit_kind { UNIT_UNKNOWN, UNIT_PHYSICAL, UNIT_MONEY, UNIT_SCALE };
 
 struct cell_unit {
@@ -26,6 +28,9 @@ double unit_scale(struct slice word);
 
 /* Returns what turns a number in one unit into the other, or 0 if nothing does. */
 double unit_ratio(struct cell_unit from, struct cell_unit to);
+/* The same for the units of two columns, where each settles what the other's letter means: "m" is a
+ * minute beside "h", and a million beside "$k". It is 1 if either may be no unit at all. */
+double unit_ratio_of_columns(struct slice from, struct slice to);
 /* The same for a unit that a query gives to a number, and the unit of a column, which may be empty.
  * A scale alone fits money, and a column without a unit. */
 double unit_ratio_of_literal(struct slice from, struct slice to);

@@ -38,11 +38,18 @@ def test_cells_have_their_true_values(tables):  # noqa: F811
         ("30m;2h;90s", "Wait"): [30, 120, 1.5],
         ("2700K;4000K", "Light"): [2700, 4000],
         ("12;7.5", "Sales ($M)"): [12, 7.5],
+        ("12;$900K;$1.1bn", "Sales ($M)"): [12, 0.9, 1100],
+        ("900K;12;5M", "Sales ($M)"): [0.9, 12, 5],
+        ("2;50 cm", "Depth (m)"): [2, 0.5],
+        ("950;1.2K;15K", "Views"): [950, 1200, 15000],
+        ("4.0K;12M;1.5G", "Size"): [4000, 12000000, 1500000000],
+        ("2 mg;500 mcg", "Dose"): [2, 0.5],
+        ("~~80~~ 60;5;~~7~~", "Price"): [60, 5, None],
     }
-    tables.put({f"t{chr(97 + n)}": column(*case) for n, case in enumerate(cases)})
+    tables.put({f"t_{chr(97 + n)}": column(*case) for n, case in enumerate(cases)})
     listed = tables.listed()
     for n, (case, values) in enumerate(cases.items()):
-        name = f"t{chr(97 + n)}"
+        name = f"t_{chr(97 + n)}"
         rows = tables.sql(f"SELECT {listed[name]['columns'][1]['name']} + 0 FROM {name}")["rows"]
         assert [value for [value] in rows] == values, case
 
@@ -85,6 +92,71 @@ def test_units_are_converted(tables):  # noqa: F811
     assert ": 2 (Rye, Salt)" in verified(tables, "How many items have a mass over 600 g?")
     assert ": 1 (Oat)" in verified(tables, "How many items have a mass above the load?")
     assert tables.ask("How many items have a mass over 100?")[0] != "verified"
+
+
+def test_a_bare_number_is_read_only_where_its_scale_is_clear(tables):  # noqa: F811
+    cases = {"a": ("1.2K;0.8", "Size"), "b": ("2700K;3000;2.7K", "Size"),
+             "c": ("$12;$900K;3", "Size ($M)")}
+    tables.put({name: column(*case) for name, case in cases.items()})
+    refused(tables, "SELECT sum(size) FROM a", "SELECT sum(size) FROM b",
+            "SELECT sum(size_m) FROM c")
+    tables.put({"a": column("$900K;12", "Sales ($M)"), "b": column("~~$80~~ $60;$5", "Price")})
+    assert "0.9 + 12 = 12.9 $M" in verified(tables, "What is the total sales?")
+    assert "60 + 5 = $65" in verified(tables, "What is the total price?")
+
+
+def test_a_letter_in_a_name_is_settled_by_the_other_unit(tables):  # noqa: F811
+    sums = {"mm m": 2003, "g kg": 2003, "ms s": 2003, "m h": 123, "s m": 123, "$k m": 2003,
+            "K M": 2003, "ml L": 2003, "g grams": 5, "A B": 5, "M F": 5, "a kg": 5,
+            "m kg": None, "$ m": None, "M G": None, "°C °F": None}
+    names = {units: f"t_{chr(97 + n)}" for n, units in enumerate(sums)}
+    tables.put({name: "Item,Low ({}),High ({})\nOak,3,2\nElm,1,9".format(*units.split())
+                for units, name in names.items()})
+    for units, name in names.items():
+        query = f"WITH v(i, a, b) AS (SELECT * FROM {name}) SELECT a + b FROM v WHERE i = 'Oak'"
+        if sums[units] is None:
+            refused(tables, query)
+        else:
+            assert tables.one(query) == sums[units], units
+    assert tables.one(f"SELECT min(low_m + 1 * high_g) FROM {names['M G']}") == 5
+    tables.put({"t": "Shelf,Width (mm),Depth (m),Load (kg)\nOak,500,2,9\nPine,1500,1,8\n"
+                     "Elm,700,3,7"})
+    assert ": 1 (Pine)" in verified(tables, "How many shelves have width greater than depth?")
+    assert tables.ask("How many shelves have load greater than depth?")[0] != "verified"
+
+
+def test_units_are_followed_through_a_query(tables):  # noqa: F811
+    tables.put({"u": "Item,Net\nRye,1 kg\nOat,3 kg"})
+    check(tables, "Item,Net,Gross,Usd,Eur,Bags\nRye,500 g,2 kg,$4,€6,2\nOat,1500 g,1 kg,$2,€8,5", {
+        "SELECT sum(net) + sum(gross), sum(gross) - (sum(t.net)) FROM t": [5000, 1],
+        "SELECT sum(net * bags + gross * bags), sum(net) / 2.0 + sum(gross) / 2.0 FROM t": [
+            17500, 2500],
+        "SELECT sum(net + gross * 1000), sum(1e-3 * net + gross), sum(2 * net + gross * 1000), "
+        "sum(usd + 1.5 * eur) FROM t": [5000, 5, 7000, 27],
+        "SELECT max(net, gross), coalesce(gross, net), iif(bags > 2, net, gross), "
+        "CASE WHEN bags > 2 THEN net ELSE gross END FROM t LIMIT 1": [2000, 2, 2000, 2000],
+        "SELECT gross + (net + gross) FROM t LIMIT 1": [4.5],
+        "SELECT item FROM t WHERE (net) BETWEEN gross AND (SELECT max(gross) FROM t)": ["Oat"],
+        "SELECT item, sum(net) n, sum(gross) AS g FROM t GROUP BY 1 HAVING n > g": [
+            "Oat", 1500, 1],
+        "SELECT a.v + b.v FROM (SELECT sum(net) v FROM t) a, (SELECT sum(net) v FROM u) b": [6000],
+        "SELECT a.item FROM t a JOIN u ON a.item = u.item AND a.net < u.net / 1 "
+        "WHERE a.net > (SELECT min(net) FROM u)": ["Oat"],
+        "SELECT sum(net) OVER () - sum(gross) FILTER (WHERE bags > 2) OVER (ORDER BY item) "
+        "FROM t LIMIT 1": [1000],
+        "SELECT sum(usd) FROM t UNION ALL SELECT sum(eur) FROM t": [[6], [14]],
+        "SELECT sum(v) FROM (SELECT gross v FROM t UNION ALL SELECT net FROM u)": [7],
+        "SELECT sum(v) FROM (SELECT net v FROM t UNION ALL SELECT 1000 * net FROM u)": [6000]})
+    assert 'such as "g"' in tables.sql("SELECT sum(net) + sum(gross) FROM t")["warnings"][0]
+    refused(tables, *(f"SELECT {rest}" for rest in (
+        "sum(usd) + sum(eur) FROM t", "sum(usd * bags) - sum(bags * eur) FROM t",
+        "max(usd, eur) FROM t", "net + usd FROM t", "2 * net + gross FROM t",
+        "sum(v) FROM (SELECT usd v FROM t UNION ALL SELECT eur FROM t)",
+        "sum(net) FROM (SELECT item, net FROM t UNION ALL SELECT * FROM u)",
+        "usd FROM t UNION ALL SELECT eur FROM t ORDER BY 1", "usd FROM t EXCEPT SELECT eur FROM t",
+        "item FROM t WHERE net IN (SELECT net FROM u)", "1 FROM t JOIN u USING (net)",
+        "a - b FROM (SELECT round(avg(usd), 1) a, abs(min(eur)) b FROM t)")))
+    assert "nested" in tables.refusal(f"SELECT {'(' * 70}net{')' * 70} FROM t")
 
 
 def test_a_column_of_units_converts_what_it_measures(tables):  # noqa: F811
@@ -190,6 +262,13 @@ def test_a_later_file_changes_no_name(tables, first, name, later):  # noqa: F811
         tables.put({first: FEES + f"Swan,{month}\n"})
         for table, document in known.items():
             assert tables.one(f"SELECT DISTINCT _document FROM {table}") == document
+
+
+def test_a_file_keeps_its_name_within_a_united_table(tables):  # noqa: F811
+    tables.put({"t/report.csv": export(1)})
+    tables.put({"t/report-2.csv": export(2)})
+    assert tables.one("SELECT DISTINCT _document FROM report") == "t/report.csv"
+    assert "from t/report.csv as report, " in tables.cli("tables").stdout
 
 
 def test_a_folder_gives_the_short_name_to_its_upper_file(tables, tmp_path):  # noqa: F811

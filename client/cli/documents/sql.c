@@ -69,6 +69,9 @@ static int print_table(struct json_value table)
     for (size_t i = 0; i < SOURCES_SHOWN && json_next(&it, NULL, &v); i++) {
         fputs(i == 0 ? " from " : ", ", stdout);
         cli_print(v, "{document}[ > {sheet}]");
+        if (cli_number(table, "source_count") > 1) {
+            cli_print(v, " as {table}");
+        }
     }
     if (more > 0) {
         printf(" and %.0f more", more);
