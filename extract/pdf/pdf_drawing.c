@@ -139,6 +139,15 @@ void pdf_drawing__add_line(struct pdf_drawing *d, struct pdf_box line)
     }
 }
 
+static void add_shape(struct pdf_drawing *d, struct pdf_shape shape, struct pdf_box clip)
+{
+    if (is_seen(shape.box, clip) && pdf_box__is_finite(shape.box) &&
+        d->shapes.len < PDF_DRAWING_LINES_MAX * sizeof(shape)) {
+        shape.box = intersection(shape.box, clip);
+        buf_append(&d->shapes, &shape, sizeof(shape));
+    }
+}
+
 static void add_area(struct object_walk *w, struct painted_area area, struct pdf_box clip)
 {
     if (!is_seen(area.box, clip)) {
@@ -196,6 +205,8 @@ static int read_subpath(struct object_walk *w, FPDF_PAGEOBJECT path, int at,
     const int first = at;
     const size_t lines_before = w->out->lines.len;
     struct pdf_box last = segment_end(FPDFPath_GetPathSegment(path, at), &state->matrix);
+    const struct pdf_box start = last;
+    struct pdf_shape shape = { .is_stroked = is_stroked };
     area->box = last;
     area->is_rectangle = true;
     for (at++; at < len; at++) {
@@ -213,11 +224,21 @@ static int read_subpath(struct object_walk *w, FPDF_PAGEOBJECT path, int at,
         if (type == FPDF_SEGMENT_LINETO && is_stroked && !is_thin(line, 2)) {
             add_mark(&w->out->slants, line);
         }
+        *(is_straight ? &shape.straight : &shape.slanted) += line.x1 - line.x0 + line.y1 - line.y0;
+        shape.slants += !is_straight;
+        shape.has_curve |= type != FPDF_SEGMENT_LINETO;
         area->is_rectangle = area->is_rectangle && is_straight && at - first <= 5;
         area->box = pdf_box__union(area->box, end);
         last = end;
     }
     const struct pdf_box b = area->box;
+    if (at - first > 1 && (is_stroked || area->colour != COLOUR_NONE)) {
+        shape.box = b;
+        shape.is_closed = !is_thin(b, THIN_PT) &&
+                          (!is_stroked ||
+                           fabsf(last.x0 - start.x0) + fabsf(last.y0 - start.y0) < 1);
+        add_shape(w->out, shape, state->clip);
+    }
     if (is_stroked && area->is_rectangle && at - first >= 4 && !is_thin(b, MARK_MIN_PT) &&
         fabsf(b.x1 - b.x0 - (b.y1 - b.y0)) < 1.5f && is_seen(b, state->clip)) {
         add_mark(&w->out->squares, b);
@@ -452,7 +473,9 @@ static void read_object(struct object_walk *w, FPDF_PAGEOBJECT object,
     } else if (type != FPDF_PAGEOBJ_FORM || state.depth == PDF_DRAWING_DEPTH_MAX) {
         add_picture(w, object, &state);
         if (type == FPDF_PAGEOBJ_IMAGE) {
-            add_image(&w->out->pictures, intersection(bounds(object, &state.matrix), state.clip));
+            const struct pdf_box box = bounds(object, &state.matrix);
+            add_image(&w->out->pictures, intersection(box, state.clip));
+            add_shape(w->out, (struct pdf_shape){ .box = box, .is_closed = true }, state.clip);
         }
     } else {
         state.matrix = matrix_within(object, &state.matrix);
@@ -471,6 +494,7 @@ enum shoal_err pdf_drawing__read(FPDF_PAGE page, struct pdf_box visible, struct 
     const struct paint_state state = { .matrix = { 1, 0, 0, 1, 0, 0 },
                                        .clip = visible,
                                        .is_plain = true };
+    buf_init(&out->shapes, BYTES_MAX);
     buf_init(&out->lines, BYTES_MAX);
     buf_init(&out->squares, BYTES_MAX);
     buf_init(&out->slants, BYTES_MAX);
@@ -488,7 +512,8 @@ enum shoal_err pdf_drawing__read(FPDF_PAGE page, struct pdf_box visible, struct 
     const bool is_whole = w.areas.failed == SHOAL_OK && w.texts.failed == SHOAL_OK &&
                           out->lines.failed == SHOAL_OK && out->hidden.failed == SHOAL_OK &&
                           out->squares.failed == SHOAL_OK && out->slants.failed == SHOAL_OK &&
-                          out->pictures.failed == SHOAL_OK && out->masks.failed == SHOAL_OK;
+                          out->pictures.failed == SHOAL_OK && out->masks.failed == SHOAL_OK &&
+                          out->shapes.failed == SHOAL_OK;
     buf_release(&w.areas);
     buf_release(&w.texts);
     return is_whole ? SHOAL_OK : SHOAL_ENOMEM;
@@ -496,6 +521,7 @@ enum shoal_err pdf_drawing__read(FPDF_PAGE page, struct pdf_box visible, struct 
 
 void pdf_drawing__release(struct pdf_drawing *d)
 {
+    buf_release(&d->shapes);
     buf_release(&d->lines);
     buf_release(&d->squares);
     buf_release(&d->slants);

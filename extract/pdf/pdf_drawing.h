@@ -22,7 +22,19 @@ struct pdf_mask {
     bool is_clip;
 };
 
+/* A subpath that is painted, or a picture. */
+struct pdf_shape {
+    struct pdf_box box;
+    float straight;  /* the length of its level and upright segments */
+    float slanted;   /* and of the others */
+    unsigned slants; /* their number */
+    bool has_curve;
+    bool is_closed; /* It is filled, or ends where it begins. A filled line counts as open. */
+    bool is_stroked;
+};
+
 struct pdf_drawing {
+    struct buf shapes;   /* struct pdf_shape, in the order of drawing */
     struct buf lines;    /* thin boxes: straight strokes, and visible edges of filled rectangles */
     struct buf squares;  /* small stroked ones, which may be check boxes */
     struct buf slants;   /* the boxes of short slanted strokes, which may be ticks */

@@ -170,13 +170,18 @@ static unsigned guess_level(const struct pdf_flow *f, struct slice text)
         return 0;
     }
     bool says_something = false;
-    for (size_t i = 0; i < text.len && !says_something; i++) {
+    bool has_capital = false;
+    for (size_t i = 0; i < text.len; i++) {
         unsigned char c = (unsigned char)text.data[i];
-        says_something = (c | 0x20) >= 'a' || c >= 0x80;
+        says_something |= (c | 0x20) >= 'a' || c >= 0x80;
+        has_capital |= c >= 'A' && c <= 'Z';
     }
     struct slice rest = text;
-    if (letter__is_lower(letter__take(&rest)) && text.len > LOWER_HEADING_BYTES_MAX) {
-        return 0; /* the middle of a sentence */
+    const bool is_keyword = !f->is_larger && !has_capital &&
+                            f->item_x > f->last.column_left + INDENT * f->last.size;
+    if (letter__is_lower(letter__take(&rest)) &&
+        (text.len > LOWER_HEADING_BYTES_MAX || is_keyword)) {
+        return 0; /* the middle of a sentence, or a keyword in an algorithm */
     }
     if (is_body_text(f, text)) {
         return 0;
@@ -491,7 +496,7 @@ static bool is_labelled(const struct pdf_line *line)
              shown_text_count_words(line_from(line->text, line->label_len)) <= TERM_WORDS_MAX));
 }
 
-static bool belongs_to_block(const struct pdf_flow *f, const struct pdf_line *line)
+bool pdf_flow__takes(const struct pdf_flow *f, const struct pdf_line *line)
 {
     const struct pdf_line *last = &f->last;
     bool is_number = false;
@@ -614,6 +619,20 @@ static bool is_under_label(const struct pdf_flow *f, const struct pdf_line *line
            last->x1 - last->x0 < NARROW * line->size;
 }
 
+/* PDFium marks the hyphen that divides a word only if the rest of the word is drawn next. */
+static void soften_hyphen(struct pdf_flow *f, const struct pdf_line *line)
+{
+    struct slice rest = line->text;
+    const bool is_distant = line->y < f->last.y || line->y - f->last.y > PDF_PITCH_MAX * line->size;
+    if (is_distant && letter__last(buf_slice(&f->text)) == '-' &&
+        letter__is_lower(letter__last(buf_part(&f->text, 0, f->text.len - 1))) &&
+        letter__is_lower(letter__take(&rest))) {
+        char bytes[LETTER_BYTES_MAX];
+        f->text.len--;
+        buf_append(&f->text, bytes, letter__put(bytes, LETTER_SOFT_HYPHEN));
+    }
+}
+
 void pdf_flow__line(struct pdf_flow *f, const struct pdf_line *next)
 {
     struct pdf_line line = *next;
@@ -628,7 +647,7 @@ void pdf_flow__line(struct pdf_flow *f, const struct pdf_line *next)
     const bool is_bound = ends_address || is_next_term(f, &line) || line.heading > 0;
     line.advance = line.heading > 0 ? 0 : is_bound ? f->last.advance : code_advance(f, &line);
     const bool is_attached = is_under_label(f, &line);
-    if (f->lines > 0 && !is_bound && (!belongs_to_block(f, &line) || parts_definition(f, &line))) {
+    if (f->lines > 0 && !is_bound && (!pdf_flow__takes(f, &line) || parts_definition(f, &line))) {
         close_block(f);
     }
     note_terms(f, &line);
@@ -647,6 +666,7 @@ void pdf_flow__line(struct pdf_flow *f, const struct pdf_line *next)
     if (line.advance > 0 && !is_within_address(f)) {
         append_code(f, &line);
     } else {
+        soften_hyphen(f, &line);
         const char between = f->lines > 0 && is_broken_by_hand(&f->last, &line) ? '\n' : ' ';
         pdf_flow__append_line(&f->text, 0, line.text, between, &f->file->vocabulary);
     }

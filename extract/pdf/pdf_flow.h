@@ -93,6 +93,8 @@ void pdf_flow__release(struct pdf_flow *flow);
 void pdf_flow__line(struct pdf_flow *flow, const struct pdf_line *next);
 /* Does the block under way break off in the middle of a sentence? */
 bool pdf_flow__may_go_on(const struct pdf_flow *flow);
+/* Would the line belong to the block under way? */
+bool pdf_flow__takes(const struct pdf_flow *flow, const struct pdf_line *line);
 /* Writes the block under way: at the end. */
 void pdf_flow__end_block(struct pdf_flow *flow);
 /* The same, and tells the page, for a block that the caller writes itself. */

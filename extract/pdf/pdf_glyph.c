@@ -12,6 +12,9 @@
 #define FONT_NAME_BYTES 128
 #define LOOK_BACK 200 /* glyphs of a line */
 #define COVERED 0.8f  /* of the height of its line hides a letter */
+#define TOUCH 0.08f   /* sizes between two letters, at most */
+#define SPACING_MAX 0.3f /* sizes between the letters of a word */
+#define SPACED_LETTERS_MIN 5
 #define ASKEW PDF_TURNS
 #define ASKEW_BYTES_MAX (16u << 20)
 
@@ -38,6 +41,7 @@ struct glyph_reader {
     struct text_object object;
     bool is_new_object;
     bool follows_blank;
+    bool has_typed_blank; /* among the blanks since the last glyph */
 };
 
 /* A scanned page may be askew by a few degrees. */
@@ -190,6 +194,7 @@ static void add_glyph(struct glyph_reader *r, int index, uint32_t unicode)
                            .font = o->font,
                            .tag = o->tag,
                            .follows_blank = r->follows_blank,
+                           .is_blank_guessed = r->follows_blank && !r->has_typed_blank,
                            .begins_object = r->is_new_object,
                            .is_bold = o->is_bold,
                            .is_picture = 2 * o->size < box.y1 - box.y0 };
@@ -200,6 +205,7 @@ static void add_glyph(struct glyph_reader *r, int index, uint32_t unicode)
     if (g.size > 0 && isfinite(g.size) && pdf_box__is_finite(box) && isfinite(g.y)) {
         insert(r->out, g);
         r->follows_blank = false;
+        r->has_typed_blank = false;
         r->is_new_object = false;
     }
 }
@@ -249,6 +255,7 @@ static void read_character(struct glyph_reader *r, int index, uint32_t unicode)
     }
     if (is_blank(unicode)) {
         r->follows_blank = true;
+        r->has_typed_blank |= FPDFText_IsGenerated(r->text, index) != 1;
         return;
     }
     enter_object(r, index);
@@ -265,6 +272,48 @@ static void read_character(struct glyph_reader *r, int index, uint32_t unicode)
         add_askew(r, unicode);
     } else if (unicode != 0) {
         add_glyph(r, index, unicode);
+    }
+}
+
+static float gap_before(const struct pdf_glyph *g)
+{
+    const bool is_beside = g->turn == g[-1].turn && fabsf(g->y - g[-1].y) < TOUCH * g->size;
+    return is_beside ? (g->x0 - g[-1].x1) / g->size : INFINITY;
+}
+
+/* In the turned text of a form, PDFium infers blanks between letters that touch. Elsewhere
+ * only an italic letter reaches across a blank. */
+static void drop_false_blanks(struct pdf_glyph *list, size_t len)
+{
+    size_t guessed = 0, touching = 0;
+    for (size_t i = 1; i < len; i++) {
+        guessed += list[i].is_blank_guessed && isfinite(gap_before(&list[i]));
+        touching += list[i].is_blank_guessed && fabsf(gap_before(&list[i])) < TOUCH;
+    }
+    for (size_t i = 1; i < len && touching >= SPACED_LETTERS_MIN && 3 * touching > guessed; i++) {
+        list[i].follows_blank &= !list[i].is_blank_guessed || fabsf(gap_before(&list[i])) >= TOUCH;
+    }
+}
+
+static bool is_letter(const struct pdf_glyph *g)
+{
+    return letter__is_lower(g->unicode) || letter__is_lower(g->unicode + 'a' - 'A');
+}
+
+/* Joins the letters of a word that is spaced out. They stand at equal, narrow distances, and the
+ * file has no blanks between them. */
+static void join_spaced_letters(struct pdf_glyph *list, size_t len)
+{
+    for (size_t first = 0, end = 1; end < len; first = end++) {
+        const float gap = gap_before(&list[end]);
+        while (end < len && gap < SPACING_MAX && list[end].is_blank_guessed &&
+               list[end].font == list[first].font && is_letter(&list[end - 1]) &&
+               is_letter(&list[end]) && fabsf(gap_before(&list[end]) - gap) < TOUCH) {
+            end++;
+        }
+        for (size_t i = first + 1; i < end && end - first >= SPACED_LETTERS_MIN; i++) {
+            list[i].follows_blank = false;
+        }
     }
 }
 
@@ -288,6 +337,8 @@ enum shoal_err pdf_glyphs__read(FPDF_TEXTPAGE text, const struct pdf_drawing *dr
             read_character(&r, i, unicode);
         }
     }
+    drop_false_blanks(out->list, out->len);
+    join_spaced_letters(out->list, out->len);
     pdf_script__turn_vertical(out->list, out->len);
     pdf_script__sort_right_to_left(out->list, out->len);
     return out->askew.failed;

@@ -26,6 +26,7 @@ struct pdf_glyph {
     uint32_t font; /* a hash of its name */
     struct pdf_tag tag;
     bool follows_blank;
+    bool is_blank_guessed; /* That blank is not in the file: PDFium has inferred it. */
     bool begins_object; /* it is the first of a text object */
     bool is_bold;
     bool is_picture; /* as the letters of old TeX files are; `size` is their height alone */

@@ -3,6 +3,7 @@
 #include "base/scope.h"
 #include "extract/letter.h"
 #include "extract/pdf/pdf_block.h"
+#include "extract/pdf/pdf_float.h"
 #include "extract/pdf/pdf_heading.h"
 #include "extract/pdf/pdf_segment.h"
 #include "extract/pdf/pdf_text.h"
@@ -94,9 +95,15 @@ static bool is_tabular(const struct pdf_row *row, struct pdf_box column, const s
     return gaps > 0 || (box.x0 > t->spans[0].x1 && (tops_column || !(is_centered || is_in_corner)));
 }
 
+static enum shoal_err add_table(struct pdf_layout *l, const struct pdf_table *table)
+{
+    const struct pdf_part part = { .table = table };
+    return buf_append(&l->parts, &part, sizeof(part));
+}
+
 /* The pieces of a row as one line; code keeps the width of its blanks. */
-static enum shoal_err write_line(struct pdf_layout *l, const struct pdf_row *row, float left,
-                                 float right, bool is_like_cell)
+static enum shoal_err add_line(struct pdf_layout *l, const struct pdf_row *row, float left,
+                               float right, bool is_like_cell)
 {
     struct pdf_box all = pdf_rows__box(row, 1);
     const struct pdf_piece *first = &row->pieces[0];
@@ -125,8 +132,7 @@ static enum shoal_err write_line(struct pdf_layout *l, const struct pdf_row *row
         }
         buf_append_slice(&text, p->text);
     }
-    TRY(text.failed);
-    line.text = buf_slice(&text);
+    TRY(buf_keep(&text, &l->page->arena, &line.text));
     line.label_len = pdf_segment__label(line.text);
     line.is_sum = pdf_segment__is_sum(row) && !line.is_right_to_left;
     line.label_len = line.is_sum ? first->text.len : line.label_len;
@@ -135,9 +141,9 @@ static enum shoal_err write_line(struct pdf_layout *l, const struct pdf_row *row
     line.heading = first->heading;
     line.font = row->pieces[row->len - 1].words[row->pieces[row->len - 1].words_len / 2].font;
     line.is_pasted = first->words->is_pasted;
-    line.is_bold = 4 * bold > 3 * text.len; /* the number before a heading may not be */
-    pdf_table_writer__line(&l->tables, l->flow, &line, l->is_aside);
-    return SHOAL_OK;
+    line.is_bold = 4 * bold > 3 * line.text.len; /* the number before a heading may not be */
+    const struct pdf_part part = { .line = line };
+    return buf_append(&l->parts, &part, sizeof(part));
 }
 
 /* Tells whether a labelled value begins with this piece, far from the text on its left. */
@@ -171,8 +177,8 @@ static enum shoal_err read_lines(struct pdf_layout *l, const struct pdf_row *row
                    (text.len == 0 || !begins_field(&rows[i], k + text.len))) {
                 text.len++;
             }
-            rc = text.len > 0 ? write_line(l, &text, column.x0, block_right, is_like_cell)
-                              : pdf_table_writer__write(&l->tables, l->flow, text.pieces->table);
+            rc = text.len > 0 ? add_line(l, &text, column.x0, block_right, is_like_cell)
+                              : add_table(l, text.pieces->table);
             k += text.len > 0 ? text.len : 1;
         }
     }
@@ -225,7 +231,7 @@ static enum shoal_err read_loose(struct pdf_layout *l, const struct pdf_row *row
         }
         rc = rc == SHOAL_OK ? read_lines(l, rows, found.begin, column, found.table) : rc;
         if (rc == SHOAL_OK && found.begin < found.end) {
-            rc = found.table != NULL ? pdf_table_writer__write(&l->tables, l->flow, found.table)
+            rc = found.table != NULL ? add_table(l, found.table)
                                      : read_sides(l, rows, &found.sides, depth);
         }
         rows += found.end;
@@ -253,13 +259,15 @@ static enum shoal_err read_block(struct pdf_layout *l, uint32_t block)
     const struct pdf_row *lines = (const void *)rows.data;
     const size_t len = rows.len / sizeof(*lines);
     assert(len > 0);
-    if (lines->pieces->heading > 0 ||
-        (l->flow->last.x0 > pdf_rows__box(lines, 1).x1 && !pdf_flow__may_go_on(l->flow))) {
-        pdf_flow__end_block(l->flow);
-    }
+    const size_t begin = l->parts.len;
     l->is_in_block = true;
     const enum shoal_err rc = read_lines(l, lines, len, pdf_rows__box(lines, len), NULL);
     l->is_in_block = false;
+    if (rc == SHOAL_OK) {
+        struct pdf_part *first = (void *)(l->parts.data + begin);
+        first->begins_block = true;
+        first->block_right = pdf_rows__box(lines, 1).x1;
+    }
     return rc;
 }
 
@@ -307,6 +315,15 @@ static enum shoal_err read_rows(struct pdf_layout *l, const struct pdf_row *rows
         TRY(read_sides(l, rows, &block, depth));
     }
     return read_rows(l, rows + c.end, len - c.end, depth + 1);
+}
+
+static enum shoal_err write_rows(struct pdf_layout *l, const struct pdf_row *rows, size_t len,
+                                 bool is_aside)
+{
+    buf_reset(&l->parts);
+    TRY(read_rows(l, rows, len, 0));
+    return pdf_parts__write((const void *)l->parts.data, l->parts.len / sizeof(struct pdf_part),
+                            l->flow, &l->tables, is_aside);
 }
 
 /* --- asides ----------------------------------------------------------------------------------- */
@@ -364,11 +381,9 @@ static enum shoal_err read_aside(struct pdf_layout *l, unsigned turn, const stru
     aside.text_size = text->text_size;
     aside.has_no_headings = len <= STAMP_ROWS_MAX;
     l->flow = &aside;
-    l->is_aside = true;
-    const enum shoal_err rc = read_rows(l, rows, len, 0);
+    const enum shoal_err rc = write_rows(l, rows, len, true);
     pdf_table_writer__pause(&l->tables);
     pdf_flow__end_block(&aside);
-    l->is_aside = false;
     l->flow = text;
     pdf_flow__release(&aside);
     return rc;
@@ -414,13 +429,14 @@ static enum shoal_err read_turned(struct pdf_layout *l)
 
 void pdf_layout__init(struct pdf_layout *l, struct pdf_flow *flow)
 {
-    *l = (struct pdf_layout){ .flow = flow };
+    *l = (struct pdf_layout){ .flow = flow, .parts = buf_make(1u << 30) };
     pdf_table_writer__init(&l->tables, flow->out);
     arena_init(&l->contents.arena, 64u << 20);
 }
 
 void pdf_layout__release(struct pdf_layout *l)
 {
+    buf_release(&l->parts);
     pdf_table_writer__release(&l->tables);
     arena_release(&l->contents.arena);
 }
@@ -446,7 +462,7 @@ enum shoal_err pdf_layout__read(struct pdf_layout *l, struct pdf_page *page)
     TRY(pdf_headings__mark(l->flow, &l->contents.outline, body, len, &page->arena));
     const size_t text_len = find_notes(body, len, l->flow->file->fonts.size);
     TRY(read_margin(l, page->turn, all->list, page->body_begin));
-    TRY(read_rows(l, body, text_len, 0));
+    TRY(write_rows(l, body, text_len, false));
     TRY(read_aside(l, page->turn, body + text_len, len - text_len));
     TRY(read_margin(l, page->turn, all->list + page->body_end, all->len - page->body_end));
     TRY(read_turned(l));

@@ -18,9 +18,9 @@ struct pdf_layout {
     struct pdf_page *page;      /* the present one */
     const struct pdf_row *rows; /* of its body or of an aside, whichever is being read */
     size_t rows_len;
-    bool is_aside;
     bool is_in_block;
     bool has_whole_lines; /* in the present column */
+    struct buf parts;     /* struct pdf_part: what has been read, and is still to be written */
     struct pdf_table_writer tables;
     struct pdf_margin_texts margins;
     struct pdf_contents contents;

@@ -156,11 +156,27 @@ static bool stands_at_header(struct pdf_page *const *pages, size_t len, size_t a
     return false;
 }
 
+/* A figure's piece stands in one row, at its top. But the text beside all of it is the body's. */
+static bool is_beside_figure(const struct pdf_page *page, const struct pdf_row *own)
+{
+    const struct pdf_rows *all = &page->turns[page->turn];
+    for (const struct pdf_row *row = all->list; row < all->list + all->len; row++) {
+        for (const struct pdf_piece *p = row->pieces; p < row->pieces + row->len; p++) {
+            const struct pdf_table *t = p->table;
+            if (t != NULL && t->is_figure && own->y > t->box.y0 && own->y < t->box.y1 &&
+                t->box.y1 - t->box.y0 > 1.5f * ROWS_MAX * p->size) { /* A logo is lower. */
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
 static bool is_margin(struct pdf_page *const *pages, size_t len, size_t at, bool is_top,
                       size_t index, float text_size)
 {
     const struct pdf_row *row = edge_row(pages[at], is_top, index);
-    if (row == NULL) {
+    if (row == NULL || is_beside_figure(pages[at], row)) {
         return false;
     }
     const struct pdf_piece *p = row->pieces;

@@ -4,6 +4,7 @@
 #include "extract/ocr/scan.h"
 #include "extract/pdf/pdf_attachment.h"
 #include "extract/pdf/pdf_block.h"
+#include "extract/pdf/pdf_figure.h"
 #include "extract/pdf/pdf_form.h"
 #include "extract/pdf/pdf_link.h"
 #include "extract/pdf/pdf_strike.h"
@@ -171,6 +172,7 @@ static enum shoal_err arrange(struct page_reader *r, const struct pdf_links *lin
     for (unsigned turn = 0; turn < PDF_TURNS && rc == SHOAL_OK; turn++) {
         rc = make_rows(page, turn, words, len);
     }
+    rc = rc == SHOAL_OK ? pdf_figures__take(page, &r->drawing) : rc;
     for (unsigned i = 0; i < PDF_TURNS && rc == SHOAL_OK; i++) {
         rc = pdf_table__find_regions(page->turns, (page->turn + i) % PDF_TURNS, page->rules,
                                      &page->arena);

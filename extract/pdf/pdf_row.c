@@ -1,5 +1,6 @@
 #include "extract/pdf/pdf_row.h"
 
+#include "base/scope.h"
 #include "extract/letter.h"
 
 #include <assert.h>
@@ -298,4 +299,30 @@ struct pdf_row pdf_row__part(const struct pdf_row *row, float x0, float x1)
     struct pdf_row part = { .pieces = row->pieces + begin, .len = end - begin, .y = row->y };
     part.y = part.len > 0 && part.len < row->len ? part.pieces->y : part.y;
     return part;
+}
+
+enum shoal_err pdf_rows__renew(struct pdf_rows *turns, unsigned turn, struct buf *more,
+                               const struct pdf_rules *rules, struct arena *arena)
+{
+    for (unsigned k = 0; k < PDF_TURNS; k++, turn = (turn + 1) % PDF_TURNS) {
+        struct pdf_rows *rows = &turns[turn];
+        for (size_t r = 0; r < rows->len; r++) {
+            for (size_t i = 0; i < rows->list[r].len; i++) {
+                if (!rows->list[r].pieces[i].is_taken) {
+                    buf_append(more, &rows->list[r].pieces[i], sizeof(struct pdf_piece));
+                }
+            }
+        }
+        struct pdf_piece *pieces = arena_alloc(arena, more->len);
+        const size_t len = more->len / sizeof(*pieces);
+        if (pieces == NULL || more->failed != SHOAL_OK) {
+            return SHOAL_ENOMEM;
+        }
+        if (len > 0) {
+            memcpy(pieces, more->data, more->len);
+        }
+        buf_reset(more);
+        TRY(pdf_rows__make(pieces, len, &rules[turn], pdf_piece__joins, arena, rows));
+    }
+    return SHOAL_OK;
 }

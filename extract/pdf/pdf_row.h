@@ -61,6 +61,11 @@ struct pdf_box pdf_piece__box(const struct pdf_piece *piece);
 SHOAL_MUST_CHECK enum shoal_err pdf_rows__make(struct pdf_piece *pieces, size_t len,
                                                const struct pdf_rules *rules, pdf_joins *joins,
                                                struct arena *arena, struct pdf_rows *out);
+/* Makes the rows of all PDF_TURNS turns anew, of the pieces that are not taken. Those in `more` are
+ * moved into `turn`. SHOAL_ENOMEM. */
+SHOAL_MUST_CHECK enum shoal_err pdf_rows__renew(struct pdf_rows *turns, unsigned turn,
+                                                struct buf *more, const struct pdf_rules *rules,
+                                                struct arena *arena);
 struct pdf_box pdf_rows__box(const struct pdf_row *rows, size_t len);
 /* Returns the part of a row whose pieces have their middle between x0 and x1. It may be empty. */
 struct pdf_row pdf_row__part(const struct pdf_row *row, float x0, float x1);

@@ -202,6 +202,7 @@ int FPDFText_CountChars(FPDF_TEXTPAGE text);
 unsigned int FPDFText_GetUnicode(FPDF_TEXTPAGE text, int index);
 FPDF_PAGEOBJECT FPDFText_GetTextObject(FPDF_TEXTPAGE text, int index);
 int FPDFText_HasUnicodeMapError(FPDF_TEXTPAGE text, int index);
+int FPDFText_IsGenerated(FPDF_TEXTPAGE text, int index);
 double FPDFText_GetFontSize(FPDF_TEXTPAGE text, int index);
 int FPDFText_GetFontWeight(FPDF_TEXTPAGE text, int index);
 unsigned long FPDFText_GetFontInfo(FPDF_TEXTPAGE text, int index, void *name, unsigned long size,

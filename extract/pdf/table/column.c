@@ -237,6 +237,11 @@ static void measure(struct table_draft *d, const struct table_borders *b)
     }
 }
 
+static bool is_centred(const struct draft_column *c, const struct pdf_word *word)
+{
+    return fabsf(word->x0 + word->x1 - c->x0 - c->x1) < 0.3f * word->size;
+}
+
 /* Is the blank before this word the gap between two cells that nearly touch? */
 static bool is_cell_gap(const struct table_draft *d, const struct table_borders *b,
                         const struct table_line *line, const struct pdf_word *word)
@@ -244,6 +249,10 @@ static bool is_cell_gap(const struct table_draft *d, const struct table_borders 
     const struct pdf_word *before = word - 1;
     const size_t left = column_at(b, (before->x0 + before->x1) / 2);
     const size_t right = column_at(b, (word->x0 + word->x1) / 2);
+    if (right == left + 1 && is_centred(&d->columns[left], before) &&
+        is_centred(&d->columns[right], word) && !table_phrase__begins_lower(word->text)) {
+        return true; /* Each name is centred over its own column. */
+    }
     if (line->len == 1) { /* It is more often a title, so it needs better evidence. */
         const struct table_phrase *p = line->phrases;
         return right == p->first + 1 &&

@@ -321,6 +321,25 @@ static bool explains_code(const struct table_line *line)
            table_phrase__is_prose(&line->phrases[1]);
 }
 
+/* Tells whether a cell of the first line is also a common value of its column, as no name is. */
+static bool has_common_value(const struct table_draft *d, size_t end)
+{
+    for (size_t c = 1; c < d->columns_len; c++) {
+        const struct table_phrase *own = table_line__at(d->lines, c);
+        size_t cells = 0;
+        size_t same = 0;
+        for (size_t i = end; i < d->lines_len && own != NULL; i++) {
+            const struct table_phrase *p = table_line__at(&d->lines[i], c);
+            cells += p != NULL;
+            same += p != NULL && slice_equal(p->piece.text, own->piece.text);
+        }
+        if (same > 1 && 2 * same >= cells && own->kind != PHRASE_BLANK && own->piece.text.len > 1) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* Describes the first lines for table_head.h. */
 static struct head_evidence gather_evidence(const struct table_draft *d, size_t end)
 {
@@ -335,6 +354,7 @@ static struct head_evidence gather_evidence(const struct table_draft *d, size_t 
         .is_bolder = is_bolder(d, end - 1),
         .is_over_numbers = is_numeric(d, end),
         .has_measures = is_record(first) && has_measures(first),
+        .is_record = has_common_value(d, end),
         .is_unfit = name > NAME_BYTES_MAX,
     };
     e.is_ruled_off = d->lines[end].ruled > 0 && next_rule(d, end) > end + 2 &&
@@ -498,6 +518,9 @@ static void spread_line(const struct table_draft *d, size_t index)
     }
     for (struct table_phrase *p = line->phrases; p < line->phrases + line->len; p++) {
         const struct table_phrase own = *p;
+        if (p->piece.words->turn != d->lines[d->lines_len - 1].phrases->piece.words->turn) {
+            continue; /* A name is turned to fit one column. */
+        }
         if (has_rule_beside(d, p) && table_draft__widen(d, line, p)) {
             /* Between two rules there may be several columns with their own wrapped names. */
             const bool is_cell = own.first < own.last || rule_under(d, p) != NULL || is_last ||

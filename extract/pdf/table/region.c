@@ -172,7 +172,8 @@ static enum shoal_err try_rows(struct region_finder *f, const struct pdf_row *ro
     buf_reset(&f->pieces);
     for (const struct pdf_row *row = rows; row < rows + len; row++) {
         for (struct pdf_piece *p = row->pieces; p < row->pieces + row->len; p++) {
-            if (!p->is_taken && (evidence != PDF_BY_TAGS || p->words->tag.table == tag)) {
+            if (!p->is_taken && p->table == NULL &&
+                (evidence != PDF_BY_TAGS || p->words->tag.table == tag)) {
                 buf_append(&f->pieces, p, sizeof(*p));
                 buf_append(&taken, &p, sizeof(p));
             }
@@ -447,8 +448,8 @@ static int judge_band(const struct pdf_row *rows, size_t len, const struct pdf_r
     for (const struct pdf_row *row = rows; row < rows + len; row++) {
         const struct pdf_piece *p = row->pieces;
         const bool is_full = table_row__cells(row) > 1;
-        if (p->is_taken || table_row__is_caption(row) || p->x0 < rule->from - 2 * p->size ||
-            p[row->len - 1].x1 > rule->to + 2 * p->size ||
+        if (p->is_taken || p->table != NULL || table_row__is_caption(row) ||
+            p->x0 < rule->from - 2 * p->size || p[row->len - 1].x1 > rule->to + 2 * p->size ||
             (row > rows && row->y - row[-1].y > 6 * p->size)) {
             return -1;
         }
@@ -559,29 +560,6 @@ static enum shoal_err find_tagged(struct region_finder *f)
 
 /* --- the page --------------------------------------------------------------------------------- */
 
-/* Makes the rows of a turn anew, of the pieces that are left and those in `more`. */
-static enum shoal_err renew(struct region_finder *f, unsigned turn, struct buf *more)
-{
-    struct pdf_rows *rows = &f->turns[turn];
-    for (size_t r = 0; r < rows->len; r++) {
-        for (size_t i = 0; i < rows->list[r].len; i++) {
-            if (!rows->list[r].pieces[i].is_taken) {
-                buf_append(more, &rows->list[r].pieces[i], sizeof(struct pdf_piece));
-            }
-        }
-    }
-    struct pdf_piece *pieces = arena_alloc(f->arena, more->len);
-    const size_t len = more->len / sizeof(*pieces);
-    if (pieces == NULL || more->failed != SHOAL_OK) {
-        return SHOAL_ENOMEM;
-    }
-    if (len > 0) {
-        memcpy(pieces, more->data, more->len);
-    }
-    buf_reset(more);
-    return pdf_rows__make(pieces, len, &f->all_rules[turn], pdf_piece__joins, f->arena, rows);
-}
-
 enum shoal_err pdf_table__find_regions(struct pdf_rows *turns, unsigned turn,
                                        const struct pdf_rules *rules, struct arena *arena)
 {
@@ -597,9 +575,8 @@ enum shoal_err pdf_table__find_regions(struct pdf_rows *turns, unsigned turn,
     enum shoal_err rc = find_grids(&f);
     rc = rc == SHOAL_OK ? find_tagged(&f) : rc;
     rc = rc == SHOAL_OK ? find_stacks(&f) : rc;
-    const bool has_tables = f.tables.len > 0;
-    for (unsigned i = 0; i < PDF_TURNS && rc == SHOAL_OK && has_tables; i++) {
-        rc = renew(&f, (turn + i) % PDF_TURNS, &f.tables);
+    if (rc == SHOAL_OK && f.tables.len > 0) {
+        rc = pdf_rows__renew(turns, turn, &f.tables, rules, arena);
     }
     buf_release(&f.rows);
     buf_release(&f.pieces);

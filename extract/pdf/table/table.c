@@ -1,5 +1,6 @@
 #include "extract/letter.h"
 #include "extract/pdf/pdf_segment.h"
+#include "extract/pdf/pdf_text.h"
 #include "extract/pdf/table/draft.h"
 #include "text/styled.h"
 
@@ -58,6 +59,39 @@ static bool has_table_lines(const struct table_draft *d)
                             4 * numbers < phrases && d->lines_len < 8;
     return full >= 2 && !is_formula && !is_chance &&
            (4 * numbers < phrases ? 3 : 1) * crossing < full && !is_list && !is_code;
+}
+
+static bool has_relation(const struct table_line *l)
+{
+    for (const struct table_phrase *p = l->phrases; p < l->phrases + l->len; p++) {
+        for (size_t i = 0; i < p->piece.words_len; i++) {
+            const struct slice word = p->piece.words[i].text;
+            if (slice_is(word, "←") || letter__last(word) == '=') {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+/* Equations and the steps of an algorithm are aligned at their signs, numbers and comments. Unlike
+ * a table of formulas they have no rules between them, and no bold head. */
+static bool is_equations(const struct table_draft *d)
+{
+    size_t relations = 0;
+    size_t records = 0; /* lines with a value other than the number of an equation */
+    for (const struct table_line *l = d->lines; l < d->lines + d->lines_len; l++) {
+        const struct table_phrase *last = &l->phrases[l->len - 1];
+        const bool is_numbered = last->kind == PHRASE_NUMBER &&
+                                 pdf_text__is_remark(last->piece.text);
+        if (l->ruled == d->columns_len && d->evidence != PDF_BY_ALIGNMENT) {
+            return false;
+        }
+        relations += has_relation(l);
+        records += table_line__count(l, PHRASE_NUMBER) > (is_numbered ? 1 : 0);
+    }
+    return d->evidence >= PDF_BY_RULES && 4 * relations >= d->lines_len &&
+           4 * records < d->lines_len && !(d->head_len > 0 && table_line__is_bold(d->lines));
 }
 
 /* The grid of a chart has few labels, and they stand anywhere. */
@@ -311,7 +345,7 @@ enum shoal_err pdf_table__make(const struct pdf_piece *pieces, size_t len,
         return rc;
     }
     table_draft__find_head(&d);
-    if (!has_table_lines(&d)) {
+    if (!has_table_lines(&d) || is_equations(&d)) {
         return SHOAL_OK;
     }
     struct pdf_table *t = arena_alloc(arena, sizeof(*t));

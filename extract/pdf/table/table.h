@@ -50,6 +50,7 @@ struct pdf_table {
     struct pdf_box box;
     bool is_right_to_left;
     bool is_addresses; /* It has one row, whose cells are paragraphs. */
+    bool is_figure;    /* So has a figure, which has only `cells` and `box` (pdf_figure.h). */
     bool is_drawn;     /* Tags or rules show each of its rows and columns. */
 };
 

@@ -5,7 +5,7 @@
 #include "tests/extract/convert.h"
 
 /* The page has 600 x 800 points, from its lower left corner. F is Helvetica, B its bold form, M is
- * Courier, and X is the font of object 5. */
+ * Courier, and X is the font of object 5. A is that object as a form. */
 #define TEXT_IN(font, size, x, y, text) \
     "BT /" #font " " #size " Tf " #x " " #y " Td " text " Tj ET\n"
 #define T(x, y, text) TEXT_IN(F, 10, x, y, "(" text ")")
@@ -36,7 +36,8 @@ static inline void write_drawn_page(struct drawn_page p, struct buf *file)
                "3 0 obj <</Type/Page/Parent 2 0 R/MediaBox[0 0 600 800]/Contents 4 0 R %s"
                "/Resources<</Font<</F<</Type/Font/Subtype/Type1/BaseFont/Helvetica>>"
                "/B<</Type/Font/Subtype/Type1/BaseFont/Helvetica-Bold>>"
-               "/M<</Type/Font/Subtype/Type1/BaseFont/Courier>>/X 5 0 R>>>>>> endobj\n"
+               "/M<</Type/Font/Subtype/Type1/BaseFont/Courier>>/X 5 0 R>>"
+               "/XObject<</A 5 0 R>>>>>> endobj\n"
                "4 0 obj <</Length %zu>> stream\n%s\nendstream endobj\n%s\n"
                "trailer <</Root 1 0 R>>\n%%%%EOF\n",
                or_nothing(p.catalog), or_nothing(p.page), strlen(p.content), p.content,
