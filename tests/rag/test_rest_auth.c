@@ -89,6 +89,7 @@ static bool changes_something(const struct operation *r)
                                       "/sql",
                                       "/ask",
                                       "/documents/check",
+                                      "/documents/select",
                                       "/documents/list",
                                       "/documents/show",
                                       "/documents/count" };

@@ -32,6 +32,17 @@ static void test_long_line_is_kept(void **state)
     }
 }
 
+static void test_long_label_is_kept(void **state)
+{
+    (void)state;
+    struct converted c;
+    convert_long(&c, "a.svg", "<svg><text>", 4u << 20, "End</text><text>Next</text></svg>");
+    assert_string_equal(c.warnings, "");
+    assert_true(c.text.len > 4u << 20);
+    assert_true(count_words(&c, "End") == 1 && count_words(&c, "Next") == 1);
+    buf_release(&c.text);
+}
+
 static void test_overflow_warns_and_spares_what_follows(void **state)
 {
     (void)state;
@@ -43,7 +54,6 @@ static void test_overflow_warns_and_spares_what_follows(void **state)
         { "a.1", ".TH A 1\n.TS\nl l.\na\t", "\nNext\tb\n.TE\n" },
         { "a.adoc", "|===\n|a |", "\n|Next |b\n|===\n" },
         { "a.tex", "\\begin{tabular}{ll}\na & ", "\\\\\nNext & b\n\\end{tabular}\n" },
-        { "a.svg", "<svg><text>", "</text><text>Next</text></svg>" },
     };
     for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
         struct converted c;
@@ -83,6 +93,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_long_line_is_kept),
+        cmocka_unit_test(test_long_label_is_kept),
         cmocka_unit_test(test_overflow_warns_and_spares_what_follows),
         cmocka_unit_test(test_lack_of_memory_is_an_error),
     };
