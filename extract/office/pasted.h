@@ -20,7 +20,7 @@ struct pasted_pictures {
     size_t len;
     size_t written;
     bool has_more;
-    double frame_cm2; /* of the drawing under way */
+    double frame_cm2;         /* of the drawing under way */
     struct picture_crop crop; /* of the picture under way */
 };
 

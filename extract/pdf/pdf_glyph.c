@@ -10,9 +10,9 @@
 
 #define BOLD_WEIGHT 600
 #define FONT_NAME_BYTES 128
-#define LOOK_BACK 200 /* glyphs of a line */
-#define COVERED 0.8f  /* of the height of its line hides a letter */
-#define TOUCH 0.08f   /* sizes between two letters, at most */
+#define LOOK_BACK 200    /* glyphs of a line */
+#define COVERED 0.8f     /* of the height of its line hides a letter */
+#define TOUCH 0.08f      /* sizes between two letters, at most */
 #define SPACING_MAX 0.3f /* sizes between the letters of a word */
 #define SPACED_LETTERS_MIN 5
 #define ASKEW PDF_TURNS

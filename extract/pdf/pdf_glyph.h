@@ -27,7 +27,7 @@ struct pdf_glyph {
     struct pdf_tag tag;
     bool follows_blank;
     bool is_blank_guessed; /* That blank is not in the file: PDFium has inferred it. */
-    bool begins_object; /* it is the first of a text object */
+    bool begins_object;    /* it is the first of a text object */
     bool is_bold;
     bool is_picture; /* as the letters of old TeX files are; `size` is their height alone */
     bool is_struck;

@@ -19,8 +19,8 @@ struct inference_request {
     struct slice text;  /* that is read, or a client's request in JSON */
     const struct slice *texts;
     size_t len;
-    uint32_t within_ms; /* A text that was not read within this time scores NaN. */
-    bool has_fallback;  /* A gateway that forwards the call tries its provider only once. */
+    uint32_t within_ms;        /* A text that was not read within this time scores NaN. */
+    bool has_fallback;         /* A gateway that forwards the call tries its provider only once. */
     struct text_bounds bounds; /* An embedder may cut its texts if `parts_max` is 1. */
 };
 

@@ -24,7 +24,7 @@ struct converter {
     const char *key;  /* of a server; NULL: none */
     uint32_t timeout_s;
     uint32_t calls_max; /* files that it gets at a time */
-    char mark[32]; /* stands in the `reader` of its documents, and changes with `words` */
+    char mark[32];      /* stands in the `reader` of its documents, and changes with `words` */
 };
 
 /* It begins zeroed, and then has none. */

@@ -17,8 +17,8 @@
 struct chunk_part {
     struct text_chunk chunk;
     struct document_in *document;
-    size_t whole;    /* the chunk's place in its document */
-    bool is_settled; /* It fits, or halving would not help. */
+    size_t whole;     /* the chunk's place in its document */
+    bool is_settled;  /* It fits, or halving would not help. */
     bool is_last_try; /* A provider has refused it, and now gets it in parts of any kind. */
     const struct chunk_part *equal; /* has the same text, and is embedded in its place */
     struct chunk_part *next;

@@ -37,10 +37,10 @@ struct sql_tables {
     const struct table_scope *scope;
     struct table_list list;
     struct sql_query query;
-    bool has_facets;        /* The statement has the hidden columns that the query needs. */
+    bool has_facets;           /* The statement has the hidden columns that the query needs. */
     struct slice converted_to; /* a unit that terms are converted to; may be empty */
-    struct sql_table *used; /* The owner gives their references back. */
-    enum shoal_err failed;  /* `why` explains a table or a unit that fails the query. */
+    struct sql_table *used;    /* The owner gives their references back. */
+    enum shoal_err failed;     /* `why` explains a table or a unit that fails the query. */
     struct errbuf *why;
 };
 

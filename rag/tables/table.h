@@ -52,14 +52,14 @@ struct typed_column {
     size_t unread, guessed; /* cells outside totals */
     enum column_kind kind;
     bool has_dates;
-    bool has_mixed_units;   /* that do not convert */
-    bool is_converted;      /* A scale, a unit or a time zone has changed a value. */
-    double shared_scale;    /* that all its cells show, and in which results are written; else 0 */
-    bool has_scales;        /* A cell has one without a currency, as in 1.2M. */
-    size_t unit_column;     /* names the unit of each row (unit_column.h); 0: none does */
-    bool has_sure_units;    /* That column has known units, and so cannot be one of departments. */
-    double *unit_ratios; /* from each value of that column to `unit`; NULL: they do not convert */
-    bool is_lossy;          /* Its values do not say what its cells do: 09:30, $1.2M, 03/04/2025. */
+    bool has_mixed_units; /* that do not convert */
+    bool is_converted;    /* A scale, a unit or a time zone has changed a value. */
+    double shared_scale;  /* that all its cells show, and in which results are written; else 0 */
+    bool has_scales;      /* A cell has one without a currency, as in 1.2M. */
+    size_t unit_column;   /* names the unit of each row (unit_column.h); 0: none does */
+    bool has_sure_units;  /* That column has known units, and so cannot be one of departments. */
+    double *unit_ratios;  /* from each value of that column to `unit`; NULL: they do not convert */
+    bool is_lossy;        /* Its values do not say what its cells do: 09:30, $1.2M, 03/04/2025. */
     bool has_only_integers; /* of up to 18 digits, beside unread cells and dashes */
     /* compute/table_types.h sets these. */
     uint32_t date; /* date_key() of the date in its name; 0: it has none */

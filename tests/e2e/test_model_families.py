@@ -216,8 +216,9 @@ def test_texts_in_place_of_vectors_are_read_to_their_ends(server):
     points = [{"id": i, "vector": text} for i, text in enumerate(texts)]
     status, reply = server.call("PUT", "/collections/own/points?wait=true", {"points": points})
     assert status == 200 and "truncated" not in reply
-    for i, text in enumerate(texts):
-        best, other = server.ok("POST", "/collections/own/points/query", {"query": text})["points"]
+    for i, asked in enumerate(texts):
+        query = {"query": asked}
+        best, other = server.ok("POST", "/collections/own/points/query", query)["points"]
         assert best["id"] == i and best["score"] > other["score"] + 1e-4
 
 

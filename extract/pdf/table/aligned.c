@@ -14,7 +14,7 @@
 #define HEAD_ROWS_MAX 8
 #define DESCRIPTION_ROWS_MAX 8
 #define BETWEEN_ROWS_MAX 3 /* of one piece, between a head and its first numbers */
-#define TITLES_MAX 4 /* rows in a row that have only a stub */
+#define TITLES_MAX 4       /* rows in a row that have only a stub */
 
 /* The blanks of a justified line may be wide, but all are equally wide. */
 static bool is_justified(const struct pdf_row *row)
