@@ -72,7 +72,8 @@ enum ignore_verdict ignore_match(const struct ignore_list *list, const char *pat
 bool ignore_takes_by_name(const struct ignore_list *list, const char *path, bool is_folder)
 {
     for (size_t at = 0; at < list->patterns.len && list->patterns.failed == SHOAL_OK;) {
-        const struct slice pattern = slice_from_str(list->patterns.data + at);
+        const char *text = list->patterns.data + at;
+        const struct slice pattern = slice_make(text, strlen(text));
         const char *slash = memrchr(pattern.data, '/', pattern.len - 1);
         at += pattern.len + 1;
         if (line_begins(pattern, "!") &&
