@@ -12,6 +12,10 @@ function(shoal_optimise target temperature)
             (target STREQUAL "shoal_slm" OR NOT EXISTS "${SHOAL_OUTPUT_DIR}/core/bin/shoald"))
         target_compile_options(${target} PRIVATE -O0 -g0 -w)
     endif()
+    # A precompiled header differs from checkout to checkout, so ccache would serve none of its users.
+    if(CMAKE_C_COMPILER_LAUNCHER)
+        return()
+    endif()
     # A fifth of the time goes into reading these.
     set(headers assert.h errno.h inttypes.h math.h pthread.h stdatomic.h stdio.h stdlib.h string.h)
     list(TRANSFORM headers REPLACE ".+" "$<$<COMPILE_LANGUAGE:C>:<\\0$<ANGLE-R>>")
