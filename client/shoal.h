@@ -242,6 +242,96 @@ int shoal_scroll(struct shoal *db, const char *collection, const struct shoal_id
                  struct shoal_hits **out, struct shoal_id *next, bool *more, char *why);
 void shoal_hits_free(struct shoal_hits *hits);
 
+/* --- blocks of points ----------------------------------------------------------------------- */
+
+/* A block has all that points have, as arrays. The calls above are short forms of those below. */
+
+enum shoal_vector_kind { SHOAL_DENSE = 0, SHOAL_SPARSE, SHOAL_MULTI };
+
+/* The vectors of one name, for all points of a block.
+ *
+ *     SHOAL_DENSE    `values` has a row of `dim` floats for each point. The row of a point that
+ *                    lacks the vector is not read, and is zero in a result.
+ *     SHOAL_SPARSE   Point i has the `indices` and `values` from offsets[i] up to offsets[i + 1].
+ *     SHOAL_MULTI    Point i has the `values` from offsets[i] up to offsets[i + 1], which are one
+ *                    or more rows of `dim` floats. */
+struct shoal_vectors {
+    const char *name; /* NULL or empty: the vector without a name. It is never NULL in a result. */
+    enum shoal_vector_kind kind;
+    uint32_t dim;        /* 0 for sparse vectors */
+    const bool *present; /* whether each point has this vector; NULL: all have it */
+    const float *values;
+    const uint32_t *indices;
+    const uint64_t *offsets; /* one more than there are points; they never descend */
+};
+
+struct shoal_block {
+    size_t len;
+    const struct shoal_id *ids;
+    const struct shoal_vectors *vectors; /* with distinct names */
+    size_t vectors_len;
+    /* A JSON object for each point, as the HTTP API takes and shows it. An entry is NULL if the
+     * point has none, and the array may be NULL if no point has one. */
+    const char *const *payloads;
+    /* The shard key of each point as JSON: "7" or "\"eu\"". NULL without custom sharding. */
+    const char *const *shard_keys;
+};
+
+struct shoal_write {
+    const uint8_t *operation_id; /* 16 bytes, or NULL: made here, and used for repeats */
+    bool wait;                   /* return when visible, not only durable */
+};
+
+/* As shoal_upsert. `how` may be NULL. The shard keys must exist, and the points of each key are one
+ * write. SHOAL_E_TOO_BIG: there are over 65,536 points, or more bytes than a request may have. */
+int shoal_upsert_block(struct shoal *db, const char *collection, const struct shoal_block *points,
+                       const struct shoal_write *how, char *why);
+
+/* What a read returns of each point. */
+struct shoal_select {
+    bool with_payload;
+    bool with_vectors;
+    const char *vector_name; /* only this vector, which may be ""; NULL: all */
+    const char *shard_key;   /* reads only these shard keys: JSON as in the HTTP API; NULL: all */
+};
+
+struct shoal_page {
+    const struct shoal_id *offset; /* its first id; NULL: from the beginning */
+    uint32_t limit;                /* 0: 10 */
+    const char *filter;            /* JSON, or NULL */
+};
+
+struct shoal_result {
+    /* It has the vectors that at least one of its points has, in the order of their names. */
+    struct shoal_block points;
+
+    /* After searches. The hits of search i are the points from starts[i] up to starts[i + 1], best
+     * first. All three are NULL after other calls. */
+    const size_t *starts;
+    const float *scores;
+    const uint64_t *versions;
+    uint32_t shards_asked;
+    uint32_t shards_answered; /* the fewest of any search; see shoal_partial */
+
+    /* After a scroll. */
+    bool more;
+    struct shoal_id next; /* the offset of the next page, if there is more */
+};
+
+/* The points are in the order of the ids. Ids that are not there and repeats are left out.
+ * SHOAL_E_TOO_BIG, here and below: the result is larger than a reply may be; ask for less. */
+int shoal_get_block(struct shoal *db, const char *collection, const struct shoal_id *ids,
+                    size_t len, const struct shoal_select *select, struct shoal_result **out,
+                    char *why);
+/* One page, in the order of the ids. */
+int shoal_scroll_block(struct shoal *db, const char *collection, const struct shoal_page *page,
+                       const struct shoal_select *select, struct shoal_result **out, char *why);
+/* Runs the searches as one request, which fails if any of them does. */
+int shoal_search_batch(struct shoal *db, const char *collection,
+                       const struct shoal_search *searches, size_t len, struct shoal_result **out,
+                       char *why);
+void shoal_result_free(struct shoal_result *result);
+
 /* --- documents and answers ------------------------------------------------------------------ */
 
 /* Any route of the HTTP API: method, path ("/collections/books/points/query"), JSON body or NULL.

@@ -43,6 +43,9 @@ enum wire_kind {
     WIRE_STREAM_NEXT = 5, /* the pieces from a given place on; waits for at least one */
     WIRE_STREAM_CANCEL = 6,
     WIRE_PING = 7,         /* to any process, which answers at once by the same message */
+    WIRE_READ = 8,         /* points by ids, a page, or searches (wire/points_message.h) */
+    WIRE_UPSERT_KEYED = 9, /* an upsert whose points have shard keys */
+    WIRE_POINTS = 10,      /* only replies: those of a gateway that knows the two above */
     WIRE_SHARD_WRITE = 20, /* one encoded operation for the shard's replicated log */
     WIRE_SHARD_SEARCH = 21,
     WIRE_SHARD_FETCH = 22,

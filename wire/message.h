@@ -63,6 +63,7 @@ struct wire_upsert {
     const struct slice *payloads;  /* points_len JSON objects; len 0: none */
     struct slice session;
     struct slice credential;
+    const struct slice *shard_keys; /* UPSERT_KEYED: JSON for each point; else NULL */
 };
 
 /* Reply: struct shard_answer, as SHARD_WRITE has it. */
@@ -171,7 +172,7 @@ struct wire_worker_call {
 /* With the kinds that each is sent under: one, or two. */
 #define WIRE_MESSAGE_LIST(X)                                                    \
     X(call, struct wire_call, WIRE_CALL, WIRE_STREAM_OPEN)                      \
-    X(upsert, struct wire_upsert, WIRE_UPSERT, WIRE_UPSERT)                     \
+    X(upsert, struct wire_upsert, WIRE_UPSERT, WIRE_UPSERT_KEYED)               \
     X(search, struct wire_search, WIRE_SEARCH, WIRE_SHARD_SEARCH)               \
     X(piece, struct wire_piece, WIRE_SHARD_PIECE_GET, WIRE_SHARD_PIECE_PUT)     \
     X(stream_ref, struct wire_stream_ref, WIRE_STREAM_NEXT, WIRE_STREAM_CANCEL) \

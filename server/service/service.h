@@ -56,7 +56,8 @@ struct service {
     struct storage_quotas *storage;
     struct operation_counters *by_operation;
     struct collection_counters *by_collection;
-    const struct operation *upsert, *search; /* as which binary fronts call points.h */
+    /* The binary fronts call points/point_blocks.h as these operations. */
+    const struct operation *upsert, *retrieve, *scroll, *search, *search_batch;
     uint64_t started_s;                      /* since 1970 */
     atomic_size_t running;                   /* calls whose work is under way */
     atomic_bool is_stopping;
