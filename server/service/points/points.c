@@ -72,6 +72,19 @@ enum shoal_err points_query(struct call *call, const struct collection *c,
     return rc;
 }
 
+enum shoal_err points_query_all(struct call *call, const struct collection *c,
+                                const struct query_plan *plans, size_t len,
+                                struct query_answer *answers)
+{
+    for (size_t i = 0; i < len; i++) {
+        const enum shoal_err rc = points_query(call, c, &plans[i], &answers[i]);
+        if (rc != SHOAL_OK) {
+            return len > 1 ? err_at(&call->why, rc, "searches[%zu]", i) : rc;
+        }
+    }
+    return SHOAL_OK;
+}
+
 static enum shoal_err find_space(struct call *call, struct slice name, uint32_t *space)
 {
     return schema_find(&call->collection->schema, name, space)

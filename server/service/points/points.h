@@ -20,6 +20,10 @@ SHOAL_MUST_CHECK enum shoal_err points_write(struct call *call, const struct col
 SHOAL_MUST_CHECK enum shoal_err points_query(struct call *call, const struct collection *c,
                                              const struct query_plan *plan,
                                              struct query_answer *out);
+/* As points_query for each plan. The first failure in their order is the batch's. */
+SHOAL_MUST_CHECK enum shoal_err points_query_all(struct call *call, const struct collection *c,
+                                                 const struct query_plan *plans, size_t len,
+                                                 struct query_answer *answers);
 
 struct points_upsert {
     uint32_t len;
