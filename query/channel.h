@@ -28,7 +28,9 @@
 #include <stdint.h>
 
 struct channel;
+struct channel_group;
 struct channel_round;
+struct shard_job;
 
 struct channel_call {
     struct channel *channel;
@@ -43,7 +45,11 @@ struct channel_call {
     struct channel_call *waiter; /* whose mutex and condition count: of a call that is made for
                                     another one, that one's */
     struct channel_round *round; /* of the fan-out that starts it (channel_round.h), or NULL */
-    enum shoal_err refused;      /* by channel_refuse */
+    struct channel_group *group; /* A local shard answers it with these (channel_local.h). */
+    /* A round that asks one shard several times sets these two. */
+    const struct channel_call *lead; /* the first of those calls; NULL: this one */
+    uint32_t together;               /* how many share the time that it takes; at least 1 */
+    enum shoal_err refused;          /* by channel_refuse */
     bool begun;
     bool done;
     uint64_t begun_ns;
@@ -66,6 +72,8 @@ struct channel_source {
     /* Takes the place of shard_answer for an acquired shard. May be NULL. */
     enum shoal_err (*answer)(void *handle, struct shard_request *request, struct arena *arena,
                              struct shard_answer *out);
+    /* The same for shard_answer_all, with reads only. May be NULL. */
+    void (*answer_all)(void *handle, const struct shard_job *jobs, size_t len);
     /* Is told of each request but SHARD_INFO, while the shard is held. May be NULL. */
     void (*note_use)(void *handle);
     void *arg;

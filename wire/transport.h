@@ -35,6 +35,14 @@ struct transport_reply;    /* one reply received; owns its bytes */
  * transport_answer exactly once, now or later, from any thread. */
 typedef void transport_on_request(void *arg, struct transport_exchange *x, struct slice message);
 
+struct transport_request {
+    struct transport_exchange *exchange;
+    struct slice message;
+};
+#define TRANSPORT_BURST_MAX 64
+/* As transport_on_request, for the requests that one connection has brought at once. */
+typedef void transport_on_burst(void *arg, const struct transport_request *list, size_t len);
+
 /* The answer, exactly once for each transport_call that returned SHOAL_OK. On success `reply` is
  * the callee's (transport_reply_free); on failure it is NULL and rc says why: SHOAL_ETIMEOUT,
  * SHOAL_EUNAVAILABLE (no connection, or it was lost: the request may or may not have been seen;
@@ -91,6 +99,9 @@ struct transport {
 
 struct transport_listener {
     struct transport *transport;
+    /* Its owner may set this once. A transport may then call it in the place of `on_request`, with
+     * the same argument. */
+    _Atomic(transport_on_burst *) on_burst;
 };
 
 struct transport_peer {
