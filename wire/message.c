@@ -324,9 +324,15 @@ static const struct message_row terms_rows[] = {
 static const struct message_table terms = { TABLE(terms_rows, 3) };
 
 static const struct message_row words_rows[] = {
-    FIELD(shard, UINT64_MAX), FIELD(words.key, WIRE_KEY_MAX), FIELD(words.text, WIRE_PAYLOAD_MAX),
-    FIELD(fresh.latest, 0),   FIELD(fresh.since, UINT64_MAX), FIELD(filter_json, WIRE_PAYLOAD_MAX),
-    FIELD(flow, UINT64_MAX),  FIELD(sees_hidden, 0),
+    FIELD(shard, UINT64_MAX),
+    FIELD(words.key, WIRE_KEY_MAX),
+    FIELD(words.text, WIRE_PAYLOAD_MAX),
+    FIELD(fresh.latest, 0),
+    FIELD(fresh.since, UINT64_MAX),
+    FIELD(filter_json, WIRE_PAYLOAD_MAX),
+    FIELD(flow, UINT64_MAX),
+    FIELD(sees_hidden, 0),
+    LIST(words.ids, words.ids_len, SHARD_WORDS_IDS_MAX, id),
 };
 static const struct message_table words = { TABLE(words_rows, 3) };
 
@@ -396,10 +402,17 @@ static const struct message_row terms_counts_rows[] = {
 static const struct message_table terms_counts = { TABLE(terms_counts_rows, 2) };
 
 static const struct message_row words_counts_rows[] = {
-    FIELD(words.texts, UINT64_MAX),   FIELD(words.tokens, UINT64_MAX),
-    FIELD(words.len, WIRE_WORDS_MAX), FIELD(seen, UINT64_MAX),
-    FIELD(work, UINT64_MAX),          RAW(words.codes, words.len),
+    FIELD(words.texts, UINT64_MAX),
+    FIELD(words.tokens, UINT64_MAX),
+    FIELD(words.len, WIRE_WORDS_MAX),
+    FIELD(seen, UINT64_MAX),
+    FIELD(work, UINT64_MAX),
+    FIELD(words.listed, SHARD_WORDS_IDS_MAX),
+    FIELD(words.postings_len, UINT32_MAX),
+    RAW(words.codes, words.len),
     RAW(words.counts, words.len),
+    RAW(words.postings, words.postings_len),
+    RAW(words.lengths, words.listed),
 };
 static const struct message_table words_counts = { TABLE(words_counts_rows, 3) };
 

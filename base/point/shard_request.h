@@ -225,11 +225,19 @@ struct shard_terms {
 
 /* Counts the points that have each word of a text, by a text index with scoring. */
 #define SHARD_WORDS_MAX 1024u
+#define SHARD_WORDS_IDS_MAX 1024u
 struct shard_ask_words {
     struct slice key; /* path */
     struct slice text;
     const struct filter *filter; /* which points count; NULL: all */
     uint64_t deadline_ns;        /* 0: none */
+    const struct point_id *ids;  /* The answer has the postings of those that count; none twice. */
+    size_t ids_len;              /* 0..SHARD_WORDS_IDS_MAX */
+};
+/* A point has a word so often. Both are given by their places in `ids` and `codes`. */
+struct shard_posting {
+    uint16_t point, word;
+    uint32_t times;
 };
 struct shard_words {
     uint64_t texts;   /* points that have a word there */
@@ -237,6 +245,11 @@ struct shard_words {
     uint64_t *codes;  /* of the words, each once, ascending; the same in every shard */
     uint64_t *counts; /* points that have each */
     size_t len;       /* 0..SHARD_WORDS_MAX */
+
+    size_t listed;     /* the request's ids_len; 0 from a node of 0.6.0, which ignores the ids */
+    uint32_t *lengths; /* in words, of each listed point that has a posting */
+    struct shard_posting *postings; /* Those of one point ascend by word. */
+    size_t postings_len;
 };
 
 /* --- writes ----------------------------------------------------------------------------------- */

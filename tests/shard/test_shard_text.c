@@ -137,7 +137,7 @@ static enum shoal_err count(struct fixture *f, const struct asked *a, const stru
     for (uint32_t i = 0; i < a->len; i++) {
         at += (size_t)snprintf(text + at, sizeof(text) - at, "w%u ", a->words[i]);
     }
-    const struct shard_ask_words q = { SLICE_LIT("t"), slice_make(text, at), filter, 0 };
+    const struct shard_ask_words q = { SLICE_LIT("t"), slice_make(text, at), .filter = filter };
     struct errbuf why = { 0 };
     struct arena arena;
     arena_init(&arena, 8U << 20);
