@@ -188,8 +188,9 @@ class SymphonyQG:
     def build(self, base, a):
         import rabitqlib
 
-        self.index = rabitqlib.SymqgIndex(a.dim, 32, "ip")
-        self.index.build(np.array(base), a.ef_construction, a.threads)
+        self.index = rabitqlib.SymqgIndex(a.dim, max_degree=32, metric="ip",
+                                          ef_construction=a.ef_construction)
+        self.index.add(np.array(base), num_threads=a.threads)
 
     def save(self, path: Path) -> None:
         self.index.save(str(path))
@@ -203,7 +204,7 @@ class SymphonyQG:
         self.ef = int(setting)
 
     def ask(self, queries):
-        return self.index.search_batch(queries, K, self.ef)[0]
+        return self.index.search(queries, K, self.ef, num_threads=1)[0]
 
 
 class Lorann:
