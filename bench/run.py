@@ -13,6 +13,7 @@
     build       building a graph beside hnswlib, in turns
     filters     filtered search beside Qdrant Edge, random filters and correlated ones
     kinds       every kind of query beside Qdrant Edge, in process and at equal recall, with a plot
+    python      calls of the Python package beside Qdrant Edge and SymphonyQG
     words       BM25 over a million passages beside tantivy, and hybrid searches
     text        bytes written, CPU time and disk of a load of text, beside tantivy and FTS5
     tenants     what a tenant's search costs while the others grow
@@ -86,6 +87,7 @@ PARTS = {
     "build": ("part_build", "run"),
     "filters": ("part_filters", "run"),
     "kinds": ("part_kinds", "run"),
+    "python": ("part_python", "run"),
     "words": ("part_words", "run"),
     "text": ("part_text", "run"),
     "tenants": ("part_tenants", "run"),
@@ -250,6 +252,10 @@ def parse() -> argparse.Namespace:
     parser.add_argument("--kinds-sizes", default="20000,200000", help="of kinds: points")
     parser.add_argument("--kinds-keep", type=Path, metavar="DIR",
                         help="of kinds: keeps the collections and exact answers, for the next run")
+    parser.add_argument("--python-sets", default="passages,joined-1536", help="of python")
+    parser.add_argument("--python-sizes", default="30000,300000", help="of python: points")
+    parser.add_argument("--python-keep", type=Path, metavar="DIR",
+                        help="of python: keeps the loaded engines, for the next run")
     parser.add_argument("--growth-rows", type=int, default=1000000, help="of growth")
     parser.add_argument("--growth-searches", type=int, default=200, metavar="N",
                         help="of growth: searches a second during the load; 0: none")
