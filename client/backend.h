@@ -1,7 +1,7 @@
 /* Backend: the way from a client handle to the data: over the network (remote.c) or in this
  * process (embedded.c). Private to the client.
  *
- * Threads: calls from any number of threads. Texts and hits are the caller's on success. */
+ * Threads: calls from any number of threads. Texts and results are the caller's on success. */
 #ifndef SHOAL_CLIENT_BACKEND_H
 #define SHOAL_CLIENT_BACKEND_H
 
@@ -9,6 +9,7 @@
 #include "base/err.h"
 #include "base/slice.h"
 #include "client/shoal.h"
+#include "wire/points_message.h"
 
 #include <stdatomic.h>
 #include <stdint.h>
@@ -32,13 +33,13 @@ struct backend_ops {
     enum shoal_err (*call)(struct backend *b, const char *method, const char *path,
                            struct slice body, struct backend_terms terms, char **json,
                            struct errbuf *why);
-    enum shoal_err (*upsert)(struct backend *b, const char *collection,
-                             const struct shoal_points *points, const uint8_t op_id[16],
+    /* In these two the name of the collection is terminated. The session and the credential are
+     * empty, and the backend adds its own. */
+    enum shoal_err (*upsert)(struct backend *b, const struct wire_upsert *upsert,
                              struct backend_terms terms, struct errbuf *why);
-    enum shoal_err (*search)(struct backend *b, const char *collection,
-                             const struct shoal_search *search, struct backend_reading how,
-                             struct backend_terms terms, struct shoal_hits **out,
-                             struct errbuf *why);
+    enum shoal_err (*read)(struct backend *b, const struct wire_read *read,
+                           struct backend_terms terms, struct shoal_result **out,
+                           struct errbuf *why);
     /* A route whose answer comes in pieces; each goes to `piece`, which may end it. While the
      * server is silent, `piece` gets an empty one about once a second. */
     enum shoal_err (*stream)(struct backend *b, const char *method, const char *path,

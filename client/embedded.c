@@ -1,6 +1,6 @@
 /* The engine in the caller's process, over a data directory of its own: what a shoald with the
  * roles gateway, node and catalog does, without its sockets. The HTTP API's routes are called as
- * functions; upserts and searches do not pass through JSON.
+ * functions; blocks of points do not pass through JSON.
  *
  * What needs a model starts a generator in a process of its own (embedded_models.h).
  *
@@ -16,13 +16,13 @@
 #include "base/rand.h"
 #include "base/scope.h"
 #include "client/backend.h"
+#include "client/block.h"
 #include "client/embedded_models.h"
-#include "client/hits.h"
 #include "server/background/health.h"
 #include "server/backup/backups.h"
 #include "server/engine.h"
 #include "server/front/http/rest.h"
-#include "server/service/points/points.h"
+#include "server/service/points/point_blocks.h"
 #include "wire/transport.h"
 
 #include <pthread.h>
@@ -95,18 +95,18 @@ static enum shoal_err embedded_stream(struct backend *b, const char *method, con
 
 struct embedded_call {
     struct call base;
-    const struct shoal_points *points; /* to upsert, */
-    const struct shoal_search *search; /* or to search */
-    struct shoal_hits **hits;
+    const struct wire_upsert *upsert; /* what is written, */
+    const struct wire_read *read;     /* or what is read */
+    struct shoal_result **result;
 };
 
 static void begin_call(struct embedded *e, struct call *call, const struct operation *operation,
-                       struct arena *arena, const char *collection, struct backend_terms terms)
+                       struct arena *arena, struct slice collection, struct backend_terms terms)
 {
     arena_init(arena, CALL_ARENA_MAX);
     service_begin(e->service, call, operation, arena, deadline_in(e, terms.timeout_ms));
     call->deadline_is_given = true;
-    call->names[0] = slice_from_str(collection);
+    call->names[0] = collection;
     call->ctx.session = &e->session;
 }
 
@@ -122,68 +122,47 @@ static enum shoal_err make_call(struct call *call, const char *key, service_work
     return rc;
 }
 
-static enum shoal_err upsert(struct call *call)
+static enum shoal_err write_points(struct call *call)
 {
-    struct wire_upsert msg = { .points_len = 0 };
     struct query_written written;
-    const enum shoal_err rc = upsert_from_public(((struct embedded_call *)call)->points,
-                                                 call->arena, &msg);
-    const struct points_upsert request = { msg.points_len, msg.ids, msg.payloads, msg.spaces,
-                                           msg.vectors };
-    return rc == SHOAL_OK ? points_upsert(call, &request, &written) : rc;
+    return point_blocks_upsert(call, ((struct embedded_call *)call)->upsert, &written);
 }
 
-static enum shoal_err embedded_upsert(struct backend *b, const char *collection,
-                                      const struct shoal_points *points, const uint8_t op_id[16],
+static enum shoal_err embedded_upsert(struct backend *b, const struct wire_upsert *upsert,
                                       struct backend_terms terms, struct errbuf *why)
 {
     struct embedded *e = (struct embedded *)b;
-    struct embedded_call call = { .points = points };
+    struct embedded_call call;
     struct arena arena;
-    if (points->len > OP_POINTS_MAX) {
-        return err_set(why, SHOAL_ETOOBIG, "%zu points in one call; at most %d", points->len,
-                       OP_POINTS_MAX);
-    }
-    begin_call(e, &call.base, e->service->upsert, &arena, collection, terms);
-    call.base.write_id = op_id;
-    call.base.options = (struct call_options){ .wait = points->wait, .durable_is_enough = true };
-    return make_call(&call.base, terms.key, upsert, why);
+    begin_call(e, &call.base, e->service->upsert, &arena, upsert->collection, terms);
+    call.upsert = upsert;
+    call.base.write_id = upsert->op_id;
+    call.base.options = (struct call_options){ .wait = upsert->wait, .durable_is_enough = true };
+    return make_call(&call.base, terms.key, write_points, why);
 }
 
-static enum shoal_err search(struct call *base)
+static enum shoal_err read_points(struct call *base)
 {
     const struct embedded_call *call = (struct embedded_call *)base;
-    const struct shoal_search *s = call->search;
-    const struct points_search request = {
-        .using = slice_from_str(s->vector_name),
-        .kind = VECTOR_DENSE,
-        .dim = s->dim,
-        .filter = slice_from_str(s->filter),
-        .with_vector = s->with_vector,
-        .search = { .vector = s->vector,
-                    .k = s->limit,
-                    .params = { .ef = s->ef, .exact = s->exact },
-                    .has_threshold = s->score_threshold != NULL,
-                    .threshold = s->score_threshold != NULL ? *s->score_threshold : 0,
-                    .what.with_payload = s->with_payload },
-    };
-    struct shard_answer answer;
-    const enum shoal_err rc = points_search(base, &request, &answer);
-    return rc == SHOAL_OK ? hits_from_answer(&answer, s->vector_name, call->hits) : rc;
+    struct wire_points points;
+    TRY(point_blocks_read(base, call->read, &points));
+    return block_to_result(call->read, &points, call->result, &base->why);
 }
 
-static enum shoal_err embedded_search(struct backend *b, const char *collection,
-                                      const struct shoal_search *s, struct backend_reading how,
-                                      struct backend_terms terms, struct shoal_hits **out,
-                                      struct errbuf *why)
+static enum shoal_err embedded_read(struct backend *b, const struct wire_read *read,
+                                    struct backend_terms terms, struct shoal_result **out,
+                                    struct errbuf *why)
 {
     struct embedded *e = (struct embedded *)b;
-    struct embedded_call call = { .search = s, .hits = out };
+    struct embedded_call call;
     struct arena arena;
-    begin_call(e, &call.base, e->service->search, &arena, collection, terms);
-    call.base.options.latest = how.latest;
-    call.base.options.partial = how.partial;
-    return make_call(&call.base, terms.key, search, why);
+    begin_call(e, &call.base, point_blocks_operation(e->service, read), &arena, read->collection,
+               terms);
+    call.read = read;
+    call.result = out;
+    call.base.options.latest = read->latest;
+    call.base.options.partial = read->partial;
+    return make_call(&call.base, terms.key, read_points, why);
 }
 
 /* --- life ----------------------------------------------------------------------------------- */
@@ -221,7 +200,7 @@ SCOPE_POINTER(struct backend, embedded_close);
 static const struct backend_ops embedded_ops = {
     .call = embedded_call,
     .upsert = embedded_upsert,
-    .search = embedded_search,
+    .read = embedded_read,
     .stream = embedded_stream,
     .close = embedded_close,
 };

@@ -6,12 +6,11 @@
 #include "base/certificates.h"
 #include "base/err_json.h"
 #include "base/http_transfer.h"
-#include "base/json/json_literal.h"
 #include "base/mem.h"
 #include "base/scan.h"
 #include "base/scope.h"
+#include "client/block_json.h"
 #include "client/handle.h"
-#include "client/hits.h"
 #include "client/tls_files.h"
 #include "wire/session.h"
 
@@ -289,103 +288,23 @@ static enum shoal_err http_stream(struct backend *b, const char *method, const c
     return exchange(b, &r, why);
 }
 
-struct float_row {
-    const float *values;
-    size_t len;
-};
-
-static void put_row(struct json_writer *w, const void *row)
-{
-    json_put_floats(w, ((const struct float_row *)row)->values,
-                    ((const struct float_row *)row)->len);
-}
-
-/* A named vector stands in an object: {"<name>": [..]}. */
-static void put_points(struct json_writer *w, const void *arg)
-{
-    const struct shoal_points *points = arg;
-    const char *name = points->vector_name;
-    json_begin_array(w);
-    for (size_t i = 0; i < points->len; i++) {
-        const struct slice payload = slice_from_str(points->payloads == NULL ? NULL
-                                                                             : points->payloads[i]);
-        const struct float_row row = { points->vectors + i * points->dim, points->dim };
-        JSON_PUT(w, KV_AS("id", &points->ids[i], id__type),
-                 name == NULL ? KV_BY("vector", put_row, &row)
-                              : KV_OBJECT("vector", KV_BY(name, put_row, &row)),
-                 KV_IF(payload.len > 0, KV_RAW("payload", payload)));
-    }
-    json_end_array(w);
-}
-
-static enum shoal_err http_upsert(struct backend *b, const char *collection,
-                                  const struct shoal_points *points, const uint8_t op_id[16],
+static enum shoal_err http_upsert(struct backend *b, const struct wire_upsert *upsert,
                                   struct backend_terms terms, struct errbuf *why)
 {
+    const char *method = NULL;
     char path[HANDLE_PATH_MAX];
     char field[64];
     SCOPED(buf_release) struct buf body = buf_make(HANDLE_BODY_MAX);
     uint64_t half[2];
-    memcpy(half, op_id, sizeof(half));
+    memcpy(half, upsert->op_id, sizeof(half));
     (void)snprintf(field, sizeof(field), "Idempotency-Key: %016" PRIx64 "%016" PRIx64, half[0],
                    half[1]);
-    TRY(handle__path(path, collection, points->wait ? "/points?wait=true" : "/points", why));
-    if (JSON_BUILD(&body, KV_BY("points", put_points, points)) != SHOAL_OK) {
-        return err_set(why, body.failed, "the request: %s", err_text(body.failed));
-    }
+    TRY(block_json_upsert(upsert, &method, path, &body, why));
     SCOPED(release_exchange)
     struct http_exchange r = {
-        .method = "PUT", .path = path, .field = field, .body = buf_slice(&body), .terms = terms
+        .method = method, .path = path, .field = field, .body = buf_slice(&body), .terms = terms
     };
     return exchange(b, &r, why);
-}
-
-static enum shoal_err print_search(const struct shoal_search *s, struct buf *out)
-{
-    const struct float_row row = { s->vector, s->dim };
-    const struct slice filter = slice_from_str(s->filter);
-    return JSON_BUILD(
-        out, KV_BY("query", put_row, &row),
-        KV_IF(s->vector_name != NULL, KV("using", s->vector_name)), KV("limit", s->limit),
-        KV_OBJECT("params", KV_BOOL("exact", s->exact), KV_IF(s->ef != 0, KV("hnsw_ef", s->ef))),
-        KV_IF(filter.len > 0, KV_RAW("filter", filter)),
-        KV_IF(s->score_threshold != NULL, KV("score_threshold", *s->score_threshold)),
-        KV_BOOL("with_payload", s->with_payload), KV_BOOL("with_vector", s->with_vector));
-}
-
-static enum shoal_err take_hits(struct slice json, const char *vector_name, struct shoal_hits **out,
-                                struct errbuf *why)
-{
-    SCOPED(json_free) struct json_doc *doc = NULL;
-    struct json_value v;
-    struct json_value points;
-    TRY(json_parse(json, &doc, why));
-    if (!json_get(json_root(doc), "result", &v) || !json_get(v, "points", &points)) {
-        return err_set(why, SHOAL_EPROTO, "the answer has no points");
-    }
-    TRY(hits_read(points, vector_name, out, why));
-    if (json_get(json_root(doc), "coverage", &v)) {
-        (*out)->shards_asked = (uint32_t)json_u64_or(v, "shards_asked", 0);
-        (*out)->shards_answered = (uint32_t)json_u64_or(v, "shards_answered", 0);
-    }
-    return SHOAL_OK;
-}
-
-static enum shoal_err http_search(struct backend *b, const char *collection,
-                                  const struct shoal_search *search, struct backend_reading how,
-                                  struct backend_terms terms, struct shoal_hits **out,
-                                  struct errbuf *why)
-{
-    char path[HANDLE_PATH_MAX];
-    SCOPED(buf_release) struct buf body = buf_make(HANDLE_BODY_MAX);
-    TRY(handle__read_path(path, collection, "/points/query", how, why));
-    TRY(print_search(search, &body));
-    SCOPED(release_exchange)
-    struct http_exchange r = {
-        .method = "POST", .path = path, .body = buf_slice(&body), .terms = terms
-    };
-    TRY(exchange(b, &r, why));
-    return take_hits(buf_slice(&r.answer), search->vector_name, out, why);
 }
 
 /* --- life ----------------------------------------------------------------------------------- */
@@ -404,7 +323,7 @@ SCOPE_POINTER(struct backend, http_close);
 static const struct backend_ops http_ops = {
     .call = http_call,
     .upsert = http_upsert,
-    .search = http_search,
+    .read = block_json_read,
     .stream = http_stream,
     .close = http_close,
 };

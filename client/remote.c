@@ -2,10 +2,10 @@
 #include "base/mem.h"
 #include "base/scope.h"
 #include "client/backend.h"
-#include "client/hits.h"
+#include "client/block.h"
+#include "client/block_json.h"
 #include "client/http_port.h"
 #include "client/tls_files.h"
-#include "wire/message.h"
 #include "wire/transport.h"
 
 #include <stdio.h>
@@ -122,83 +122,75 @@ static enum shoal_err remote_call(struct backend *b, const char *method, const c
     return is_unknown_here(r, rc, why) ? call_once(r, method, path, body, terms, json, why) : rc;
 }
 
-static enum shoal_err upsert_once(struct remote *r, const char *collection,
-                                  const struct shoal_points *points, const uint8_t op_id[16],
+/* Returns whether the reply refuses the message itself (wire/points_message.h), and not because the
+ * server is overloaded. */
+static bool is_unknown_message(const struct exchange *e)
+{
+    struct frame f;
+    return frame_decode(transport_reply_bytes(e->reply), &f, NULL) == SHOAL_OK &&
+           f.kind != WIRE_POINTS && f.status != SHOAL_OK && f.status != SHOAL_EBUSY;
+}
+
+static enum shoal_err upsert_once(struct remote *r, const struct wire_upsert *upsert,
                                   struct backend_terms terms, struct errbuf *why)
 {
-    if (points->len > WIRE_POINTS_MAX) {
-        return err_set(why, SHOAL_ETOOBIG, "%zu points in one call; at most %d", points->len,
-                       WIRE_POINTS_MAX);
-    }
     SCOPED(exchange_release) struct exchange e = exchange_make(r);
     const struct wire_meta meta = { .timeout_ms = terms.timeout_ms };
-    struct wire_upsert msg = { .collection = slice_from_str(collection),
-                               .wait = points->wait,
-                               .session = slice_from_str(e.session),
-                               .credential = slice_from_str(terms.key) };
-    memcpy(msg.op_id, op_id, sizeof(msg.op_id));
+    const enum wire_kind kind = upsert->shard_keys != NULL ? WIRE_UPSERT_KEYED : WIRE_UPSERT;
+    struct wire_upsert msg = *upsert;
+    msg.session = slice_from_str(e.session);
+    msg.credential = slice_from_str(terms.key);
     struct shard_answer written;
-    TRY(upsert_from_public(points, &e.arena, &msg));
-    TRY(exchange_run(r, &e, wire_encode_upsert(&e.request, WIRE_UPSERT, &meta, &msg),
-                     terms.timeout_ms, why));
-    TRY(wire_read_shard(transport_reply_bytes(e.reply), SHARD_WRITE, &e.arena, &written, why));
+    TRY(exchange_run(r, &e, wire_encode_upsert(&e.request, kind, &meta, &msg), terms.timeout_ms,
+                     why));
+    const enum shoal_err rc = wire_read_shard(transport_reply_bytes(e.reply), SHARD_WRITE, &e.arena,
+                                              &written, why);
+    if (kind == WIRE_UPSERT_KEYED && is_unknown_message(&e)) {
+        return err_prefix(why, rc == SHOAL_EUNAVAILABLE ? rc : SHOAL_EUNSUPPORTED,
+                          "the server has not taken points with shard keys; before 0.7.0 it does "
+                          "so only by its http:// address");
+    }
+    TRY(rc);
     session_go_on(&r->session, written.session);
     return SHOAL_OK;
 }
 
-static enum shoal_err remote_upsert(struct backend *b, const char *collection,
-                                    const struct shoal_points *points, const uint8_t op_id[16],
+static enum shoal_err remote_upsert(struct backend *b, const struct wire_upsert *upsert,
                                     struct backend_terms terms, struct errbuf *why)
 {
     struct remote *r = (struct remote *)b;
-    const enum shoal_err rc = upsert_once(r, collection, points, op_id, terms, why);
-    return is_unknown_here(r, rc, why) ? upsert_once(r, collection, points, op_id, terms, why) : rc;
+    const enum shoal_err rc = upsert_once(r, upsert, terms, why);
+    return is_unknown_here(r, rc, why) ? upsert_once(r, upsert, terms, why) : rc;
 }
 
-static enum shoal_err search_once(struct remote *r, const char *collection,
-                                  const struct shoal_search *search, struct backend_reading how,
-                                  struct backend_terms terms, struct shoal_hits **out,
-                                  struct errbuf *why)
+/* A server that does not know the message is asked in JSON. That is not remembered, since the next
+ * request may reach one that was upgraded. */
+static enum shoal_err read_once(struct remote *r, const struct wire_read *read,
+                                struct backend_terms terms, struct shoal_result **out,
+                                struct errbuf *why)
 {
     SCOPED(exchange_release) struct exchange e = exchange_make(r);
     const struct wire_meta meta = { .timeout_ms = terms.timeout_ms };
-    const struct wire_search msg = {
-        .collection = slice_from_str(collection),
-        .using = slice_from_str(search->vector_name),
-        .session = slice_from_str(e.session),
-        .credential = slice_from_str(terms.key),
-        .partial = how.partial,
-        .complete_only = !how.partial,
-        .of = { .fresh.latest = how.latest,
-                .filter_json = slice_from_str(search->filter),
-                .what = { .with_payload = search->with_payload,
-                          .spaces = search->with_vector ? 1 : 0 },
-                .search = { .dim = search->dim,
-                            .vector = search->vector,
-                            .scorer.examples_len = 1,
-                            .k = search->limit,
-                            .params = { .ef = search->ef, .exact = search->exact },
-                            .has_threshold = search->score_threshold != NULL,
-                            .threshold = search->score_threshold != NULL ? *search->score_threshold
-                                                                         : 0,
-                          } },
-    };
-    struct shard_answer reply;
-    TRY(exchange_run(r, &e, wire_encode_search(&e.request, WIRE_SEARCH, &meta, &msg),
-                     terms.timeout_ms, why));
-    TRY(wire_read_shard(transport_reply_bytes(e.reply), SHARD_SEARCH, &e.arena, &reply, why));
-    return hits_from_answer(&reply, search->vector_name, out);
+    struct wire_read msg = *read;
+    msg.session = slice_from_str(e.session);
+    msg.credential = slice_from_str(terms.key);
+    struct wire_points points;
+    TRY(exchange_run(r, &e, wire_encode_read(&e.request, WIRE_READ, &meta, &msg), terms.timeout_ms,
+                     why));
+    if (is_unknown_message(&e)) {
+        return block_json_read(&r->base, read, terms, out, why);
+    }
+    TRY(wire_read_points(transport_reply_bytes(e.reply), &e.arena, &points, why));
+    return block_to_result(read, &points, out, why);
 }
 
-static enum shoal_err remote_search(struct backend *b, const char *collection,
-                                    const struct shoal_search *search, struct backend_reading how,
-                                    struct backend_terms terms, struct shoal_hits **out,
-                                    struct errbuf *why)
+static enum shoal_err remote_read(struct backend *b, const struct wire_read *read,
+                                  struct backend_terms terms, struct shoal_result **out,
+                                  struct errbuf *why)
 {
     struct remote *r = (struct remote *)b;
-    const enum shoal_err rc = search_once(r, collection, search, how, terms, out, why);
-    return is_unknown_here(r, rc, why) ? search_once(r, collection, search, how, terms, out, why)
-                                       : rc;
+    const enum shoal_err rc = read_once(r, read, terms, out, why);
+    return is_unknown_here(r, rc, why) ? read_once(r, read, terms, out, why) : rc;
 }
 
 /* --- streams -------------------------------------------------------------------------------- */
@@ -296,7 +288,7 @@ SCOPE_POINTER(struct backend, remote_close);
 static const struct backend_ops remote_ops = {
     .call = remote_call,
     .upsert = remote_upsert,
-    .search = remote_search,
+    .read = remote_read,
     .stream = remote_stream,
     .close = remote_close,
 };

@@ -1,5 +1,5 @@
-/* The public calls but those on points. Everything but upserts, searches and streams is a route of
- * the HTTP API, made and read here as JSON, so that C and HTTP users get the same answers. */
+/* The public calls but those on points. Everything but a stream is a route of the HTTP API, made
+ * and read here as JSON, so that C and HTTP users get the same answers. */
 #include "client/shoal.h"
 
 #include "base/err_json.h"
@@ -8,8 +8,8 @@
 #include "base/mem.h"
 #include "base/percent.h"
 #include "base/scope.h"
+#include "client/block.h"
 #include "client/handle.h"
-#include "client/hits.h"
 #include "wire/acting.h"
 #include "wire/message.h"
 
@@ -35,7 +35,8 @@ int handle__finish(enum shoal_err rc, const struct errbuf *from, char *why)
         last_error = (struct shoal_error){ err_cause_word(told.cause), told.retry_after_s };
     }
     if (why != NULL) {
-        snprintf(why, SHOAL_WHY_MAX, "%s", rc == SHOAL_OK ? "" : err_why(from, rc));
+        (void)slice_put(why, SHOAL_WHY_MAX, 0,
+                        slice_from_str(rc == SHOAL_OK ? "" : err_why(from, rc)));
     }
     switch (rc) {
     case SHOAL_EVALIDATION:

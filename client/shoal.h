@@ -271,7 +271,8 @@ struct shoal_block {
     const struct shoal_vectors *vectors; /* with distinct names */
     size_t vectors_len;
     /* A JSON object for each point, as the HTTP API takes and shows it. An entry is NULL if the
-     * point has none, and the array may be NULL if no point has one. */
+     * point has none, and the array may be NULL if no point has one. An empty object may come back
+     * as NULL. */
     const char *const *payloads;
     /* The shard key of each point as JSON: "7" or "\"eu\"". NULL without custom sharding. */
     const char *const *shard_keys;

@@ -2,6 +2,7 @@
 #include "base/point/distance.h"
 #include "base/zone.h"
 #include "wire/message_table.h"
+#include "wire/points_message.h"
 
 #include <assert.h>
 #include <math.h>
@@ -116,8 +117,82 @@ static const struct message_row upsert_rows[] = {
     LIST_BY(RULE_ALSO, vectors, points_len, WIRE_POINTS_MAX, of_point),
     FIELD(session, SESSION_TEXT_MAX),
     FIELD(credential, WIRE_CREDENTIAL_MAX),
+    LIST_BY(RULE_ALSO | RULE_OR_NONE, shard_keys, points_len, WIRE_POINTS_MAX, text),
 };
 static const struct message_table upsert = { TABLE(upsert_rows, 7),
+                                             .spaces_at = offsetof(OF, spaces) };
+#undef OF
+
+#define OF struct wire_nearest
+static const struct message_row nearest_rows[] = {
+    FIELD(using, SPACE_NAME_MAX),
+    FIELD(filter, WIRE_PAYLOAD_MAX),
+    FIELD(dim, VECTOR_DIM_MAX),
+    FIELD(limit, UINT32_MAX),
+    FIELD(ef, UINT32_MAX),
+    FIELD(exact, 0),
+    FIELD(has_threshold, 0),
+    FIELD(threshold, 0),
+    FIELD(with_payload, 0),
+    FIELD(with_vector, 0),
+    RAW(vector, dim),
+};
+static const struct message_table nearest = { TABLE(nearest_rows, 10), .has_vectors = true };
+#undef OF
+
+#define OF struct wire_read
+static const struct message_row read_rows[] = {
+    FIELD(kind, WIRE_READ_NEAREST),
+    FIELD(collection, WIRE_NAME_MAX),
+    FIELD(session, SESSION_TEXT_MAX),
+    FIELD(credential, WIRE_CREDENTIAL_MAX),
+    FIELD(latest, 0),
+    FIELD(partial, 0),
+    FIELD(with_payload, 0),
+    FIELD(with_vectors, 0),
+    FIELD(has_vector_name, 0),
+    FIELD(vector_name, SPACE_NAME_MAX),
+    FIELD(shard_key, WIRE_PAYLOAD_MAX),
+    LIST(ids, ids_len, WIRE_POINTS_MAX, id),
+    FIELD_AS(ROW_ID_OR_NIL, offset),
+    FIELD(limit, UINT32_MAX),
+    FIELD(filter, WIRE_PAYLOAD_MAX),
+    LIST(searches, searches_len, WIRE_SEARCHES_MAX, nearest),
+};
+
+static bool is_read(const void *msg)
+{
+    const struct wire_read *r = msg;
+    return r->kind != WIRE_READ_PAGE || r->limit > 0;
+}
+
+static const struct message_table read = { TABLE(read_rows, 16), .fits = is_read };
+#undef OF
+
+#define OF struct wire_points
+static const struct message_row points_rows[] = {
+    ROOM(spaces.list, spaces.len, SPACES_MAX, space),
+    LIST(records, len, WIRE_RECORDS_MAX, record),
+    LIST_BY(RULE_ALSO | RULE_OR_NONE, shard_keys, len, WIRE_RECORDS_MAX, text),
+    FIELD_AS(ROW_ID_OR_NIL, next),
+    FIELD(searches_len, WIRE_SEARCHES_MAX),
+    FIELD(shards_asked, UINT32_MAX),
+    FIELD(shards_answered, UINT32_MAX),
+    RAW(counts, searches_len),
+};
+
+static bool counts_add_up(const void *msg)
+{
+    const struct wire_points *p = msg;
+    uint64_t sum = 0;
+    for (size_t i = 0; i < p->searches_len; i++) {
+        sum += p->counts[i];
+    }
+    return p->searches_len == 0 || sum == p->len;
+}
+
+static_assert(offsetof(OF, spaces) > 0, "a table takes 0 for no spaces");
+static const struct message_table points = { TABLE(points_rows, 7), .fits = counts_add_up,
                                              .spaces_at = offsetof(OF, spaces) };
 #undef OF
 
@@ -509,6 +584,7 @@ enum shoal_err wire_decode_sender(const struct frame *f, struct arena *arena,
     union {
         struct wire_call call;
         struct wire_upsert upsert;
+        struct wire_read read;
         struct wire_search search;
         struct wire_embed embed;
         struct shard_request shard;
@@ -520,7 +596,12 @@ enum shoal_err wire_decode_sender(const struct frame *f, struct arena *arena,
         rc = wire_decode_call(f, arena, &m.call, NULL);
         *out = (struct wire_sender){ .credential = m.call.credential, .flow = m.call.flow };
         return rc;
+    case WIRE_READ:
+        rc = wire_decode_read(f, arena, &m.read, NULL);
+        *out = (struct wire_sender){ .credential = m.read.credential };
+        return rc;
     case WIRE_UPSERT:
+    case WIRE_UPSERT_KEYED:
         rc = wire_decode_upsert(f, arena, &m.upsert, NULL);
         *out = (struct wire_sender){ .credential = m.upsert.credential };
         return rc;
@@ -618,6 +699,7 @@ static const struct message_table embed_reply = { TABLE(embed_reply_rows, 3) };
         return message__read_request(f, arena, kind_1, kind_2, &(name), msg, why);           \
     }
 WIRE_MESSAGE_LIST(REQUEST)
+REQUEST(read, struct wire_read, WIRE_READ, WIRE_READ)
 
 #define REPLY(name, type)                                                                 \
     enum shoal_err wire_reply_##name(struct buf *out, uint16_t kind, uint64_t trace_id,   \
@@ -631,3 +713,4 @@ WIRE_MESSAGE_LIST(REQUEST)
         return message__read_reply(message, arena, &(name), msg, why);                    \
     }
 WIRE_REPLY_LIST(REPLY)
+REPLY(points, struct wire_points)

@@ -121,7 +121,7 @@ static void put_entries(struct message_writer *w, const struct message_row *f, c
     mp_put_array(&w->mp, (uint32_t)len);
     for (uint64_t i = 0; i < len; i++, entry += f->of->size) {
         if (!f->of->is_bare) {
-            mp_put_array(&w->mp, f->of->len);
+            mp_put_array(&w->mp, head_len(f->of));
         }
         for (uint32_t row = 0; row < f->of->len; row++) {
             put_row(w, &f->of->rows[row], entry);

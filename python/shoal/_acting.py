@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import contextlib
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Hashable, Iterable, Iterator
 from ctypes import byref, c_char_p, c_void_p
 
 from ._connection import Connection
@@ -48,6 +48,19 @@ class ActingConnection(DelegatingConnection):
                 yield handle
             finally:
                 lib.shoal_close(handle)
+
+    def read[T](self, kind: Hashable, call: Callable[[c_void_p], T]) -> T:
+        def as_user(whole: c_void_p) -> T:
+            handle, why = Handle(), Why()
+            try:
+                if self._is_closed or not whole:
+                    raise InvalidRequest("it is closed")
+                check(lib.shoal_acting_for(whole, self._user, handle, why), why)
+                return call(handle)
+            finally:
+                lib.shoal_close(handle)
+
+        return self._backend.read(kind, as_user)
 
     def missing_models(self) -> dict[str, str]:
         return self._backend.missing_models()

@@ -1,18 +1,16 @@
-"""Vectors, ids and payloads as people have them, as libshoal takes them."""
+"""Vectors and payloads as people have them, as libshoal takes them."""
 
 from __future__ import annotations
 
 import datetime
 import json
+import struct
 import sys
 import uuid
 from array import array
-from collections.abc import Iterable, Iterator, Mapping, Sequence
-from contextlib import suppress
-from ctypes import byref, c_char
+from collections.abc import Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Union
 
-from . import _library
 from .errors import InvalidRequest
 
 if TYPE_CHECKING:
@@ -58,6 +56,25 @@ class Matrix:
         if len(shape) != 2:
             raise InvalidRequest(f"vectors must be rows of numbers, not {len(shape)}-dimensional")
         self.len, self.dim = int(shape[0]), int(shape[1])
+
+    def row_address(self, row: int) -> int:
+        return self.address + 4 * self.dim * row
+
+
+def pack_vector(vector: Any) -> bytes:
+    """The floats of one vector. A list and an array of float32 go a shorter way than a Matrix."""
+    try:
+        if type(vector) is list:
+            return struct.pack(f"{len(vector)}f", *vector)
+        view = memoryview(vector)
+        if view.format == "f" and view.ndim == 1:
+            return view.tobytes()
+    except (TypeError, ValueError, OverflowError, struct.error):
+        pass
+    rows = Matrix(vector)
+    if rows.len != 1:
+        raise InvalidRequest("one vector is needed; nearest_batch takes several")
+    return bytes(rows._floats)
 
 
 def _as_rows(vectors: Any) -> Any:
@@ -110,13 +127,16 @@ def _plain_key(key: Any) -> Any:
     return key if key is None or isinstance(key, (str, int, float)) else _plain_key(_plain(key))
 
 
+_encode = json.JSONEncoder(default=_plain, allow_nan=False).encode
+
+
 def to_json(value: object) -> bytes:
     """Every request is encoded here, so that all of them take the same values."""
     try:
         try:
-            return json.dumps(value, default=_plain, allow_nan=False).encode()
+            return _encode(value).encode()
         except TypeError:  # the encoder does not ask _plain about keys
-            return json.dumps(_with_plain_keys(value), default=_plain, allow_nan=False).encode()
+            return _encode(_with_plain_keys(value)).encode()
     except (TypeError, ValueError) as error:
         raise InvalidRequest(f"no JSON: {error}") from None
 
@@ -141,27 +161,6 @@ def to_document_id(value: object) -> str:
     if type(plain) not in (str, int):
         raise InvalidRequest(f"{value!r} is no id of a document: it has to be a text")
     return str(plain)
-
-
-def to_point_ids(ids: Any) -> list[int | str]:
-    """The ids as they are stored: "1" is 1. A single id is not taken for a list of digits."""
-    is_single = isinstance(ids, str) or not isinstance(ids, Iterable)
-    return [from_id(to_id(id)) for id in ([ids] if is_single else ids)]
-
-
-def to_id(value: int | str | uuid.UUID) -> _library.Id:
-    made = _library.Id()
-    if _library.lib.shoal_id_parse(str(value).encode(), byref(made)) != 0:
-        raise InvalidRequest(f"{value!r} is no id: it has to be a whole number or a UUID")
-    return made
-
-
-def from_id(made: _library.Id) -> int | str:
-    if not made.is_uuid:
-        return int(made.number)
-    printed = (c_char * 37)()
-    _library.lib.shoal_id_print(byref(made), printed)
-    return printed.value.decode()
 
 
 def from_frame(
@@ -197,12 +196,3 @@ def batches(sizes: Sequence[int], len_max: int, size_max: int) -> Iterator[slice
         total += size
     if begin < len(sizes):
         yield slice(begin, len(sizes))
-
-
-def point_ids_among(ids: Iterable[Any]) -> list[PointId]:
-    """Leaves out those that no point can have."""
-    found: list[PointId] = []
-    for id in ids:
-        with suppress(InvalidRequest):
-            found += to_point_ids([id])
-    return found

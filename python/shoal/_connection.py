@@ -12,20 +12,26 @@ import ctypes
 import json
 import os
 import threading
+import time
 import warnings
 import weakref
-from collections.abc import Iterator
+from collections.abc import Callable, Hashable, Iterator
 from ctypes import byref, c_void_p
 from typing import Any
 
 from . import _download, _library
 from ._arrays import to_json
 from ._library import Handle, Options, Why, check, interruptible, lib, text
-from .errors import CANCELED, Error, InvalidRequest, Unavailable, of
+from .errors import CANCELED, Error, InvalidRequest, RateLimited, TimedOut, Unavailable, of
 
 FILE = "file://"
 REPLACED = "its directory was deleted or moved while it was open; open it again"
 LOCKED_FILES = ("log.mdb", "catalog.mdb", "state.mdb")
+#: The main thread runs a read of a directory itself for so long. Ctrl-C waits meanwhile.
+INLINE_MS = 200
+#: A read that ends within this time is run on the main thread again.
+QUICK_S = 0.02
+SLOW_MAX = 1024
 
 
 def _answer(handle: c_void_p, function: str, *words: bytes | bool | None) -> Any:
@@ -110,6 +116,9 @@ def _after_fork() -> None:
     global _lock
     _lock = threading.RLock()
     folders = tuple(engine.path + os.sep for engine in _engines)
+    for engine in _engines:
+        for user in engine.users:
+            user.inline = Handle()
     _engines.clear()
     with contextlib.suppress(OSError):
         for number in os.listdir("/proc/self/fd") if folders else ():
@@ -133,6 +142,13 @@ class _Open:
         self.calls = 0
         #: Why it takes no more calls; empty while it does.
         self.refusal = ""
+        #: The handle of a directory for reads on the main thread, with a short timeout.
+        self.inline = Handle()
+        #: Such a read holds this lock and is not counted, since Ctrl-C could come between a count
+        #: and its end. A signal's handler may close the handle meanwhile, so the lock is re-entrant.
+        self.inline_lock = threading.RLock()
+        #: The kinds of reads that have taken too long for that.
+        self.slow: set[Hashable] = set()
 
     def open(self, url: str, options: Options) -> None:
         if not url.startswith(FILE + "/") or options.api_key is not None:
@@ -160,6 +176,8 @@ class _Open:
                 _engines.append(engine)
             self.engine, why = engine, Why()
             check(lib.shoal_share(engine.handle, options.timeout_ms, byref(self.handle), why), why)
+            if not 0 < options.timeout_ms < INLINE_MS:
+                check(lib.shoal_share(engine.handle, INLINE_MS, byref(self.inline), why), why)
 
     def stop_calls(self, refusal: str) -> None:
         """Waits for the calls under way, and refuses those that come later."""
@@ -167,6 +185,12 @@ class _Open:
             while self.calls > 0:
                 self.idle.wait()
             self.refusal = self.refusal or refusal
+        with self.inline_lock:
+            pass
+
+    def explain(self, error: Error) -> None:
+        if self.engine is not None and self.engine.is_replaced() and not self.refusal:
+            error.args = (f"{error}: {REPLACED}",)
 
     def finish_download(self) -> None:
         """The last user of an engine waits for the models that the engine is fetching."""
@@ -183,6 +207,9 @@ class _Open:
         with _lock if self.engine is not None else self.idle:
             handle, self.handle = self.handle, Handle()
             lib.shoal_close(handle)
+            # A read that a signal has interrupted still has this object, and must find it empty.
+            inline, self.inline.value = self.inline.value, None
+            lib.shoal_close(inline)
             engine = self.engine
             if engine is not None and self in engine.users:
                 engine.users.remove(self)
@@ -274,9 +301,48 @@ class Connection:
         with self._open.idle:
             self._open.calls -= 1
             self._open.idle.notify_all()
-        engine = self._open.engine
-        if isinstance(error, Error) and engine is not None and engine.is_replaced():
-            error.args = (f"{error}: {REPLACED}",)
+        if isinstance(error, Error):
+            self._open.explain(error)
+
+    def read[T](self, kind: Hashable, call: Callable[[c_void_p], T]) -> T:
+        """The result of a call that only reads, and that Ctrl-C can end.
+
+        Handing a call to a worker takes longer than most reads of a directory. So the main thread
+        tries these itself, with a short timeout. One that takes longer is repeated on a worker, and
+        later reads of that ``kind`` begin there, until one of them is quick.
+        """
+        opened = self._open
+        if not opened.inline or threading.get_ident() != threading.main_thread().ident:
+            return self.using_handle(call)
+        if kind not in opened.slow:
+            try:
+                with opened.inline_lock:
+                    if opened.refusal:
+                        raise InvalidRequest(opened.refusal)
+                    return call(opened.inline)
+            except (TimedOut, Unavailable) as error:
+                if isinstance(error, RateLimited):
+                    raise
+                if len(opened.slow) >= SLOW_MAX:
+                    opened.slow.clear()
+                opened.slow.add(kind)
+            except Error as error:
+                opened.explain(error)
+                raise
+        begun = time.monotonic()
+        result = self.using_handle(call)
+        if time.monotonic() - begun < QUICK_S:
+            opened.slow.discard(kind)
+        return result
+
+    def using_handle[T](self, call: Callable[[c_void_p], T]) -> T:
+        """The result of a call with the handle. For the main thread it runs on a worker."""
+
+        def run() -> T:
+            with self as handle:
+                return call(handle)
+
+        return interruptible(run)
 
     def call(self, method: str, path: str, body: object | None = None) -> Any:
         """The ``result`` of a request of the HTTP API."""
@@ -285,26 +351,16 @@ class Connection:
 
     def run(self, function: str, *words: bytes | bool | None) -> None:
         """Calls a function of libshoal."""
-
-        def run() -> None:
-            why = Why()
-            with self as handle:
-                check(getattr(lib, function)(handle, *words, why), why)
-
-        interruptible(run)
+        why = Why()
+        self.using_handle(lambda handle: check(getattr(lib, function)(handle, *words, why), why))
 
     def answer(self, function: str, *words: bytes | bool | None) -> Any:
         """The ``result`` of a function of libshoal that answers as the HTTP API does. It waits for
         a model that is being fetched."""
-
-        def run() -> Any:
-            with self as handle:
-                return _answer(handle, function, *words)
-
         with _download.Progress() as progress:
             while True:
                 try:
-                    return interruptible(run)
+                    return self.using_handle(lambda handle: _answer(handle, function, *words))
                 except Unavailable as error:
                     progress.wait_after(error)
 

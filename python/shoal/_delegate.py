@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import threading
+from collections.abc import Callable, Hashable
 from ctypes import c_void_p
 
 from ._connection import Connection
@@ -44,6 +45,9 @@ class DelegatingConnection(Connection):
         """The error is passed on, since the lender may add to its message."""
         failure = error if isinstance(error, BaseException) else None
         _calls.stack.pop().__exit__(None if failure is None else type(failure), failure, None)
+
+    def read[T](self, kind: Hashable, call: Callable[[c_void_p], T]) -> T:
+        return self.using_handle(call)
 
     def missing_models(self) -> dict[str, str]:
         return {}

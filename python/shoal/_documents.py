@@ -9,7 +9,8 @@ from typing import Any
 
 from . import _adding, _ingest
 from ._adding import Content, Duration, Moment
-from ._arrays import inexact_integer, point_ids_among, to_document_id
+from ._arrays import inexact_integer, to_document_id
+from ._blocks import point_ids_among
 from ._connection import Connection
 from ._ingest import OnProgress
 from .errors import InvalidRequest

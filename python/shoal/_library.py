@@ -1,7 +1,8 @@
 """libshoal by ctypes: its structs, its functions, and calls that Ctrl-C can end.
 
 A call of C cannot be interrupted, and Python handles signals on the main thread alone. So calls of
-the main thread run on a worker, while the main thread waits in a way that it can be woken from.
+the main thread run on a worker, while the main thread waits in a way that it can be woken from. Only
+reads of a directory are first tried on the main thread itself (``Connection.read``).
 """
 
 from __future__ import annotations
@@ -60,22 +61,63 @@ class Id(ctypes.Structure):
     _fields_ = [("is_uuid", c_bool), ("number", c_uint64), ("uuid", c_uint8 * 16)]
 
 
-class Points(ctypes.Structure):
+class Vectors(ctypes.Structure):
+    _fields_ = [
+        ("name", c_char_p),
+        ("kind", c_int),
+        ("dim", c_uint32),
+        ("present", POINTER(c_bool)),
+        ("values", POINTER(c_char)),  # A slice of such a pointer is bytes.
+        ("indices", POINTER(c_uint32)),
+        ("offsets", POINTER(c_uint64)),
+    ]
+
+
+class Block(ctypes.Structure):
     _fields_ = [
         ("len", c_size_t),
-        ("dim", c_uint32),
-        ("ids", POINTER(Id)),
-        ("vectors", c_void_p),
+        ("ids", POINTER(c_char)),
+        ("vectors", POINTER(Vectors)),
+        ("vectors_len", c_size_t),
         ("payloads", POINTER(c_char_p)),
-        ("operation_id", c_char_p),
-        ("wait", c_bool),
-        ("vector_name", c_char_p),
+        ("shard_keys", POINTER(c_char_p)),
     ]
+
+
+class Result(Block):
+    """It begins with its block."""
+
+    _fields_ = [
+        ("starts", POINTER(c_size_t)),
+        ("scores", POINTER(c_float)),
+        ("versions", POINTER(c_uint64)),
+        ("shards_asked", c_uint32),
+        ("shards_answered", c_uint32),
+        ("more", c_bool),
+        ("next", Id),
+    ]
+
+
+class Write(ctypes.Structure):
+    _fields_ = [("operation_id", c_char_p), ("wait", c_bool)]
+
+
+class Select(ctypes.Structure):
+    _fields_ = [
+        ("with_payload", c_bool),
+        ("with_vectors", c_bool),
+        ("vector_name", c_char_p),
+        ("shard_key", c_char_p),
+    ]
+
+
+class Page(ctypes.Structure):
+    _fields_ = [("offset", c_char_p), ("limit", c_uint32), ("filter", c_char_p)]
 
 
 class Search(ctypes.Structure):
     _fields_ = [
-        ("vector", c_void_p),
+        ("vector", c_char_p),  # the bytes of its floats, or their address
         ("dim", c_uint32),
         ("limit", c_uint32),
         ("ef", c_uint32),
@@ -85,25 +127,6 @@ class Search(ctypes.Structure):
         ("with_vector", c_bool),
         ("score_threshold", POINTER(c_float)),
         ("vector_name", c_char_p),
-    ]
-
-
-class Hit(ctypes.Structure):
-    _fields_ = [
-        ("id", Id),
-        ("score", c_float),
-        ("version", c_uint64),
-        ("payload", c_char_p),
-        ("vector", POINTER(c_float)),
-    ]
-
-
-class Hits(ctypes.Structure):
-    _fields_ = [
-        ("len", c_size_t),
-        ("hits", POINTER(Hit)),
-        ("shards_asked", c_uint32),
-        ("shards_answered", c_uint32),
     ]
 
 
@@ -236,6 +259,7 @@ OnIngest = ctypes.CFUNCTYPE(c_bool, c_void_p, POINTER(IngestEvent))
 
 Handle = c_void_p
 Why = c_char * WHY_MAX
+Out = POINTER(c_void_p)
 
 # The functions that are used here; each gives a status but those that free.
 SIGNATURES: dict[str, tuple[Any, list[Any]]] = {
@@ -246,20 +270,17 @@ SIGNATURES: dict[str, tuple[Any, list[Any]]] = {
     "shoal_acting_for": (c_int, [Handle, POINTER(User), POINTER(Handle), Why]),
     "shoal_close": (None, [Handle]),
     "shoal_id_parse": (c_int, [c_char_p, POINTER(Id)]),
-    "shoal_id_print": (None, [POINTER(Id), c_char * 37]),
     "shoal_call": (c_int, [Handle, c_char_p, c_char_p, c_char_p, POINTER(c_void_p), Why]),
     "shoal_text_free": (None, [c_void_p]),
     "shoal_snapshot_create": (c_int, [Handle, c_char_p, c_bool, POINTER(c_void_p), Why]),
     "shoal_snapshot_verify": (c_int, [Handle, POINTER(c_void_p), Why]),
     "shoal_snapshot_restore": (c_int, [Handle, c_char_p, c_char_p, Why]),
     "shoal_snapshot_delete": (c_int, [Handle, c_char_p, Why]),
-    "shoal_upsert": (c_int, [Handle, c_char_p, POINTER(Points), Why]),
-    "shoal_search": (c_int, [Handle, c_char_p, POINTER(Search), POINTER(POINTER(Hits)), Why]),
-    "shoal_get": (
-        c_int,
-        [Handle, c_char_p, POINTER(Id), c_size_t, c_bool, c_bool, POINTER(POINTER(Hits)), Why],
-    ),
-    "shoal_hits_free": (None, [POINTER(Hits)]),
+    "shoal_upsert_block": (c_int, [Handle, c_char_p, POINTER(Block), POINTER(Write), Why]),
+    "shoal_get_block": (c_int, [Handle, c_char_p, c_char_p, c_size_t, POINTER(Select), Out, Why]),
+    "shoal_scroll_block": (c_int, [Handle, c_char_p, POINTER(Page), POINTER(Select), Out, Why]),
+    "shoal_search_batch": (c_int, [Handle, c_char_p, POINTER(Search), c_size_t, Out, Why]),
+    "shoal_result_free": (None, [c_void_p]),
     "shoal_partial": (c_int, [Handle, POINTER(Handle), Why]),
     "shoal_ask": (c_int, [Handle, c_char_p, c_char_p, c_uint32, OnAnswer, c_void_p, Why]),
     "shoal_add": (
@@ -350,6 +371,11 @@ def check(status: int, why: ctypes.Array[c_char]) -> None:
 
 def text(value: str | None) -> bytes | None:
     return None if value is None else value.encode()
+
+
+def chars(memory: Any) -> Any:
+    """A pointer to bytes, which it keeps alive, or to an address."""
+    return ctypes.cast(c_char_p(memory), POINTER(c_char))
 
 
 # --- workers ------------------------------------------------------------------------------------

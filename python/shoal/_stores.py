@@ -139,8 +139,9 @@ def hits(collection: Collection, passages: Sequence[Passage]) -> list[Stored]:
     payloads = {str(point.id): point.payload or {} for point in points}
     head_ids = {id: (p.get("metadata") or {}).get(REST_IN) for id, p in payloads.items()}
     wanted = [id for id in head_ids.values() if id]
-    heads = collection._get_points(wanted, with_payload=["metadata"])
-    wholes = {str(head.id): head.payload or {} for head in heads}
+    asked = {"ids": wanted, "with_payload": ["metadata"]}
+    heads = collection._call("POST", "/points", asked) if wanted else []
+    wholes = {str(head["id"]): head.get("payload") or {} for head in heads}
     found = []
     for passage in passages:
         payload = payloads.get(passage.id, {})

@@ -4,14 +4,16 @@ in one of vectors. Where both could be meant, the caller has to say which."""
 from __future__ import annotations
 
 import uuid
-from collections.abc import Iterable, Mapping
+from collections.abc import Callable, Hashable, Iterable, Mapping
+from ctypes import c_void_p
 from typing import Any, Literal
 
-from . import _filters
-from ._arrays import point_ids_among, to_document_id, to_point_ids
+from . import _blocks, _filters
+from ._arrays import to_document_id
+from ._blocks import ID_BYTES, listed, pack_ids, pack_possible_ids, to_point_ids
 from ._documents import DocumentWriting, ShardKey, _key, _parts
 from .errors import InvalidRequest
-from .results import Documents, Point, PointId, Points, Table
+from .results import Documents, PointId, Points, Table
 
 Filter = Mapping[str, Any]
 Ids = Iterable[PointId | uuid.UUID] | PointId | uuid.UUID
@@ -30,23 +32,17 @@ KNOWN_MAX = 1024
 _known: dict[tuple[str, str], bool] = {}
 
 
-def _listed(ids: Ids) -> list[Any]:
-    """A single id is not taken for a list of its characters."""
-    return [ids] if isinstance(ids, str) or not isinstance(ids, Iterable) else list(ids)
-
-
 def _checked(of: Kind | None) -> Kind | None:
     if of not in (None, "documents", "points"):
         raise InvalidRequest(f'of is {of!r}, and not "documents" or "points"')
     return of
 
 
-def point_of(found: Mapping[str, Any]) -> Point:
-    return Point(id=found["id"], payload=found.get("payload"), vector=found.get("vector"))
-
-
 class Verbs(DocumentWriting):
     """These methods are those of a collection."""
+
+    def _read[T](self, kind: Hashable, call: Callable[[c_void_p], T]) -> T:
+        raise NotImplementedError
 
     def get(
         self,
@@ -62,14 +58,13 @@ class Verbs(DocumentWriting):
         :param with_payload: is about points, as is ``with_vector``.
         :param of: what the ids name. It is needed only if some name documents and some points.
         """
-        given = _listed(ids)
-        what = {"with_payload": with_payload, "with_vector": with_vector}
-        if _checked(of) == "points":
-            return self._get_points(to_point_ids(given), **what)
-        points = Points()
+        given = listed(ids)
+        if of is not None and _checked(of) == "points":
+            return self._get_points(pack_ids(given), with_payload, with_vector)
+        points = None
         if of is None:
             was_for_documents = _known.get((self._connection.url, self.name))
-            points = self._get_points(point_ids_among(given), **what)
+            points = self._get_points(pack_possible_ids(given), with_payload, with_vector)
             if was_for_documents is False and len(points) == len(given):
                 return points
             if not self._is_for_documents():
@@ -106,7 +101,7 @@ class Verbs(DocumentWriting):
             raise InvalidRequest("give one of ids, a filter and all=True")
         if filter is not None and _filters.always_holds(_filters.for_points(filter)):
             raise InvalidRequest("the filter matches everything; that takes delete(all=True)")
-        given = [] if ids is None else _listed(ids)
+        given = [] if ids is None else listed(ids)
         of = _checked(of) or (self._kind() if ids is None else self._kind_of(given))
         if of == "documents":
             return self.remove(
@@ -186,12 +181,16 @@ class Verbs(DocumentWriting):
         parts = _parts(distinct, TEXTS_PAGE if with_text else PAGE)
         return Documents(d for part in parts for d in self._list({"documents": part}, with_text))
 
-    def _get_points(self, ids: list[PointId], **what: object) -> Points:
-        return Points(
-            point_of(found)
-            for part in (_parts(ids, PAGE) if ids else ())
-            for found in self._call("POST", "/points", {"ids": part, **what})
-        )
+    def _get_points(self, ids: bytes, with_payload: bool, with_vector: bool) -> Points:
+        size = PAGE * ID_BYTES
+        if 0 < len(ids) <= size:
+            return self._read(
+                "get", lambda h: _blocks.get(h, self.name.encode(), ids, with_payload, with_vector)
+            )
+        points = Points()
+        for at in range(0, len(ids), size):
+            points += self._get_points(ids[at : at + size], with_payload, with_vector)
+        return points
 
     # --- what is meant ---
 

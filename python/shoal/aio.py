@@ -182,6 +182,7 @@ class AsyncCollection:
     upsert = _awaited(Collection.upsert)
     upsert_frame = _awaited(Collection.upsert_frame)
     nearest = _awaited(Collection.nearest)
+    nearest_batch = _awaited(Collection.nearest_batch)
     get = _awaited(Collection.get)
     delete = _awaited(Collection.delete)
     count = _awaited(Collection.count)

@@ -3,40 +3,32 @@
 from __future__ import annotations
 
 import datetime
-import json
 import os
 import uuid
 import warnings
 from collections import Counter
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Hashable, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
-from ctypes import POINTER, byref, c_char_p, c_float
+from ctypes import c_float, c_void_p, pointer
 from typing import TYPE_CHECKING, Any, Callable, Literal, Union
 from urllib.parse import quote
 
-from . import _filters, _library
+from . import _blocks, _filters
 from ._acting import ActingConnection
 from ._address import url_of
 from ._answers import AnswerStream, _explained
-from ._arrays import (
-    Matrix,
-    batches,
-    from_frame,
-    from_id,
-    to_id,
-    to_json,
-    to_point_ids,
-)
+from ._arrays import Matrix, batches, from_frame, pack_vector, to_json
+from ._blocks import ID_BYTES, listed, pack_ids, to_point_ids, unpack_ids
 from ._connection import Connection, reading
 from ._documents import _key
 from ._erasure import DocumentErasure, TenantErasure
-from ._library import Why, check, interruptible, lib, text
+from ._library import Page, Search, interruptible, text
 from ._mirror import DocumentMirror
 from ._opening import connect
 from ._point_expiry import expiring
 from ._reading import DocumentReading
 from ._rollouts import EmbedderChanges, Rollouts
-from ._verbs import PAGE, POINTS_MAX, Verbs, point_of
+from ._verbs import PAGE, POINTS_MAX, Verbs
 from .errors import AlreadyExists, InvalidRequest, NotFound
 from .results import (
     Answer,
@@ -66,6 +58,8 @@ DEFAULT_COLLECTION = "documents"
 DEFAULT_PORT = 6334
 #: Of one request about points.
 POINTS_BYTES = 8 << 20
+#: A request of a batch has at most so many searches, and asks for at most so many hits.
+BATCH_SEARCHES, BATCH_HITS = 256, 4096
 #: Of one search.
 PASSAGES_MAX = 64
 QUERY_CUT = "the query is too long for the embedder, which has cut it"
@@ -96,6 +90,15 @@ class Collection(EmbedderChanges, DocumentErasure, DocumentMirror, DocumentReadi
             body = {**body, "filter": filter}
         with _explained(connection, self.name):
             return connection.call(method, path, body)
+
+    def _read[T](self, kind: Hashable, call: Callable[[c_void_p], T]) -> T:
+        """Runs a read of points, as ``Connection.read`` does."""
+        connection = self._connected()
+        try:
+            return connection.read((self.name, kind), call)
+        except NotFound:
+            with _explained(connection, self.name):
+                raise
 
     # --- documents ---
 
@@ -293,48 +296,21 @@ class Collection(EmbedderChanges, DocumentErasure, DocumentMirror, DocumentReadi
         :param ttl: the same as a time from now, in seconds or as a ``timedelta``.
         """
         rows = Matrix(vectors)
-        made = [
-            to_id(id)
-            for id in (ids if ids is not None else [uuid.uuid4() for _ in range(rows.len)])
-        ]
+        made = pack_ids(listed(ids) if ids is not None else (uuid.uuid4() for _ in range(rows.len)))
         given = expiring([None] * rows.len if payloads is None else payloads, expires_at, ttl)
         texts = [None if payload is None else to_json(payload) for payload in given]
-        if not len(made) == len(texts) == rows.len:
+        if not len(made) // ID_BYTES == len(texts) == rows.len:
             raise InvalidRequest("there must be as many ids and payloads as vectors")
         space = {"size": rows.dim, "distance": "Cosine"}
         settings = {"vectors": {using: space} if using else space}
         sizes = [4 * rows.dim + len(payload or b"") for payload in texts]
         for part in batches(sizes, POINTS_MAX, POINTS_BYTES):
+            store = _blocks.upserter(self.name.encode(), rows, part, made, texts, text(using))
             _make_if_missing(
-                lambda: self._put(rows, made[part], texts[part], using, part.start),  # noqa: B023
+                lambda: self._connection.using_handle(store),  # noqa: B023
                 lambda: _create(self._connection.as_itself(), self.name, settings),
             )
-        return [from_id(id) for id in made]
-
-    def _put(
-        self,
-        rows: Matrix,
-        ids: Sequence[_library.Id],
-        payloads: Sequence[bytes | None],
-        using: str | None,
-        begin: int,
-    ) -> None:
-        points = _library.Points(
-            len=len(ids),
-            dim=rows.dim,
-            ids=(_library.Id * len(ids))(*ids),
-            vectors=rows.address + 4 * rows.dim * begin,
-            payloads=(c_char_p * len(ids))(*payloads) if any(payloads) else None,
-            wait=True,
-            vector_name=text(using),
-        )
-
-        def run() -> None:
-            why = Why()
-            with self._connection as handle:
-                check(lib.shoal_upsert(handle, self.name.encode(), points, why), why)
-
-        interruptible(run)
+        return unpack_ids(made)
 
     def upsert_frame(
         self, frame: Frame, *, vector: str = "vector", id: str = "id"
@@ -364,31 +340,59 @@ class Collection(EmbedderChanges, DocumentErasure, DocumentMirror, DocumentReadi
         :param exact: compares with all vectors instead of using the index.
         :param partial: as for ``search``.
         """
-        rows = Matrix(vector)
-        if rows.len != 1:
-            raise InvalidRequest("one vector is needed")
-        search = _library.Search(
-            vector=rows.address,
-            dim=rows.dim,
-            limit=limit,
-            ef=ef,
-            exact=exact,
-            filter=to_json(_filters.for_points(filter)) if filter else None,
-            with_payload=with_payload,
-            with_vector=with_vector,
-            vector_name=text(using),
-        )
-        if score_threshold is not None:
-            search.score_threshold = POINTER(c_float)(c_float(score_threshold))
+        floats = pack_vector(vector)
+        search = _search(limit, filter, using, with_payload, with_vector, score_threshold, ef, exact)
+        search.vector, search.dim = floats, len(floats) // 4
+        return self._nearest(search, 1, search, partial)[0]
 
-        def run() -> Points:
-            hits, why = POINTER(_library.Hits)(), Why()
-            connection = self._connection
-            with _explained(connection, self.name), reading(connection, partial) as handle:
-                check(lib.shoal_search(handle, self.name.encode(), search, byref(hits), why), why)
-            return _take(hits, rows.dim)
+    def nearest_batch(
+        self,
+        vectors: Vectors,
+        *,
+        limit: int = 10,
+        filter: Filter | None = None,
+        using: str | None = None,
+        with_payload: bool = True,
+        with_vector: bool = False,
+        score_threshold: float | None = None,
+        ef: int = 0,
+        exact: bool = False,
+        partial: bool = False,
+    ) -> list[Points]:
+        """What :meth:`nearest` finds for each of the vectors, in less time.
 
-        return interruptible(run)
+        :param vectors: a list of vectors, or a NumPy array with a row for each.
+        """
+        rows = Matrix(vectors)
+        search = _search(limit, filter, using, with_payload, with_vector, score_threshold, ef, exact)
+        search.dim = rows.dim
+        most = max(1, min(BATCH_SEARCHES, BATCH_HITS // max(limit, 1)))
+        found: list[Points] = []
+        for begin in range(0, rows.len, most):
+            count = min(most, rows.len - begin)
+            searches = _blocks.for_rows(search, rows, begin, count)
+            try:
+                found += self._nearest(searches, count, search, partial)
+            except InvalidRequest as error:
+                error.args = (f"from vector {begin} on: {error}",) if begin else error.args
+                raise
+        return found
+
+    def _nearest(self, searches: Any, count: int, like: Search, partial: bool) -> list[Points]:
+        """Runs searches that differ from ``like`` only in their vectors."""
+
+        def run(handle: c_void_p) -> list[Points]:
+            return _blocks.search(handle, self.name.encode(), searches, count, like.with_vector)
+
+        if not partial:
+            return self._read(("nearest", count > 1, like.exact, like.filter is None), run)
+
+        def run_partial() -> list[Points]:  # The short timeout of a read would cost it shards.
+            with _explained(connection, self.name), reading(connection, True) as handle:
+                return run(handle)
+
+        connection = self._connected()
+        return interruptible(run_partial)
 
     def points(
         self,
@@ -398,18 +402,16 @@ class Collection(EmbedderChanges, DocumentErasure, DocumentMirror, DocumentReadi
         with_vector: bool = False,
     ) -> Iterator[Point]:
         """All points, or those that match, in the order of their ids."""
-        body: dict[str, Any] = {
-            "limit": PAGE,
-            "with_payload": with_payload,
-            "with_vector": with_vector,
-            **({"filter": filter} if filter else {}),
-        }
+        page = Page(None, PAGE, to_json(_filters.for_points(filter)) if filter else None)
         while True:
-            page = self._call("POST", "/points/scroll", body)
-            yield from map(point_of, page["points"])
-            body["offset"] = page.get("next_page_offset")
-            if body["offset"] is None:
+            points, offset = self._read(
+                ("points", not filter),
+                lambda h: _blocks.scroll(h, self.name.encode(), page, with_payload, with_vector),
+            )
+            yield from points
+            if offset is None:
                 return
+            page.offset = offset
 
     def create_index(self, key: str, type: str = "keyword", *, is_tenant: bool = False) -> None:
         """Indexes a field of the payload, which makes filters on it faster. It may be repeated.
@@ -634,20 +636,24 @@ def _of_document(id: str, tenant: str | None) -> Filter:
     return {"must": [{"key": key, "match": {"value": name}} for key, name in names.items()]}
 
 
-def _take(hits: Any, dim: int) -> Points:
-    """The hits as Python's, which are freed."""
-    try:
-        answer = hits.contents
-        found = Points(
-            Point(
-                id=from_id(hit.id),
-                score=hit.score,
-                payload=None if hit.payload is None else json.loads(hit.payload),
-                vector=hit.vector[:dim] if hit.vector else None,
-            )
-            for hit in answer.hits[: answer.len]
-        )
-        found.is_complete = answer.shards_answered == answer.shards_asked
-        return found
-    finally:
-        lib.shoal_hits_free(hits)
+def _search(
+    limit: int,
+    filter: Filter | None,
+    using: str | None,
+    with_payload: bool,
+    with_vector: bool,
+    score_threshold: float | None,
+    ef: int,
+    exact: bool,
+) -> Search:
+    """A search that still lacks its vector."""
+    search = Search()
+    search.limit, search.ef, search.exact = limit, ef, exact
+    search.with_payload, search.with_vector = with_payload, with_vector
+    if filter:
+        search.filter = to_json(_filters.for_points(filter))
+    if using is not None:
+        search.vector_name = using.encode()
+    if score_threshold is not None:
+        search.score_threshold = pointer(c_float(score_threshold))
+    return search

@@ -10,9 +10,13 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import asdict, dataclass, field, fields
 from typing import TYPE_CHECKING, Any, Callable, TypeVar, Union
 
+from .errors import InvalidRequest
+
 if TYPE_CHECKING:
+    import numpy
     import pandas
     import polars
+    from numpy.typing import NDArray
 
 T = TypeVar("T")
 #: A point's id: a whole number, or a UUID as text.
@@ -42,9 +46,6 @@ def _table(rows: Iterable[Mapping[str, object]]) -> str:
 
 class Table(list[T]):
     """A list of results."""
-
-    def __init__(self, items: Iterable[T] = ()) -> None:
-        super().__init__(items)
 
     def __eq__(self, other: object) -> bool:
         return isinstance(other, Sequence) and list(self) == list(other)
@@ -566,6 +567,30 @@ class Point:
         return f"{self.id}  {self.score:.3f}  {self.payload or ''}"
 
 
+def _unpacked(vector: Any) -> Any:
+    if type(vector) is bytes:
+        return memoryview(vector).cast("f").tolist()
+    if type(vector) is dict:
+        return {name: _unpacked(inner) for name, inner in vector.items()}
+    return vector
+
+
+class _PackedVector:
+    """A point of a result has the member ``_packed`` in the place of its vector, with dense vectors
+    as the bytes of their floats. They become lists when ``vector`` is first read. Making these
+    takes several times as long as reading the points, and ``Points.to_numpy`` does without."""
+
+    def __get__(self, point: Point | None, _kind: object = None) -> Any:
+        members = {} if point is None else vars(point)
+        packed = members.get("_packed")  # Another thread may have been faster.
+        vector = members.setdefault("vector", _unpacked(packed))
+        members.pop("_packed", None)
+        return vector
+
+
+Point.vector = _PackedVector()  # type: ignore[assignment]
+
+
 class Points(Table[Point]):
     """Points, the best first. In a data frame the payload's members are columns."""
 
@@ -615,6 +640,31 @@ class Points(Table[Point]):
         import polars
 
         return polars.DataFrame(self.rows(payload_prefix))
+
+    def to_numpy(self, using: str | None = None) -> NDArray[numpy.float32]:
+        """The vectors as one array, with a row for each point. Needs NumPy and ``with_vector=True``.
+
+        :param using: the name of the vector, if points have several.
+        """
+        import numpy
+
+        rows = []
+        for point in self:
+            vector = vars(point).get("_packed") or point.vector
+            if isinstance(vector, dict):
+                vector = vector.get(using or "")
+            if type(vector) is not bytes:
+                if vector is None or numpy.ndim(vector) != 1:
+                    named = f" {using!r}" if using else " without a name"
+                    raise InvalidRequest(
+                        f"point {point.id} has no dense vector{named} here; see with_vector and using"
+                    )
+                vector = numpy.asarray(vector, numpy.float32).tobytes()
+            rows.append(vector)
+        if len(set(map(len, rows))) > 1:
+            raise InvalidRequest("the vectors differ in length")
+        floats = numpy.frombuffer(bytearray().join(rows), numpy.float32)
+        return floats.reshape(len(rows), -1 if rows else 0)
 
     def _repr_html_(self) -> str:
         return _table(self._rows("")[0]) if self else "nothing found"

@@ -11,7 +11,7 @@ static void become(struct caller *out, enum caller_kind kind, struct slice tenan
     *out = (struct caller){
         .kind = kind, .tenant = tenant, .account = tenant, .who = limit_who_tenant(tenant)
     };
-    (void)snprintf(out->name, sizeof(out->name), "%s", name);
+    (void)slice_put(out->name, sizeof(out->name), 0, slice_from_str(name));
 }
 
 void caller_trust(struct caller *out)

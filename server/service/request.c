@@ -124,15 +124,11 @@ static enum shoal_err take_shard_keys(struct json_reader *r, struct json_value v
     return out->len > 0 ? SHOAL_OK : err_set(r->why, SHOAL_EINVAL, "Empty shard keys selection");
 }
 
-enum shoal_err request_read_part(struct json_reader *r, struct json_value body,
-                                 const struct collection *all, const struct collection **out)
+enum shoal_err request_choose_part(struct json_reader *r, struct json_value v,
+                                   const struct collection *all, const struct collection **out)
 {
-    struct json_value v;
     struct collection_keys keys;
     *out = all;
-    if (!json_given(body, "shard_key", &v)) {
-        return SHOAL_OK;
-    }
     enum shoal_err rc = take_shard_keys(r, v, &keys);
     if (rc != SHOAL_OK) {
         return json_at(r, rc, SLICE_LIT("shard_key"));
@@ -142,6 +138,14 @@ enum shoal_err request_read_part(struct json_reader *r, struct json_value body,
     }
     rc = collection_choose(all, &keys, r->arena, out, r->why);
     return rc == SHOAL_OK ? rc : json_at(r, rc, SLICE_LIT("shard_key"));
+}
+
+enum shoal_err request_read_part(struct json_reader *r, struct json_value body,
+                                 const struct collection *all, const struct collection **out)
+{
+    struct json_value v;
+    *out = all;
+    return json_given(body, "shard_key", &v) ? request_choose_part(r, v, all, out) : SHOAL_OK;
 }
 
 static void free_doc(void *doc)

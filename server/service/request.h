@@ -28,6 +28,10 @@ static inline enum shoal_err request_not_found(struct call *call, const char *ki
 SHOAL_MUST_CHECK enum shoal_err request_read_part(struct json_reader *r, struct json_value body,
                                                   const struct collection *all,
                                                   const struct collection **out);
+/* As request_read_part, for the value of that member. */
+SHOAL_MUST_CHECK enum shoal_err request_choose_part(struct json_reader *r, struct json_value v,
+                                                    const struct collection *all,
+                                                    const struct collection **out);
 extern const struct json_type request_one_shard_key_type;
 extern const struct json_type request_shard_key_type; /* one or several */
 /* The entry for that key, which request_read_part has read before the others. */

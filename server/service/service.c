@@ -544,7 +544,10 @@ enum shoal_err service_new(const struct service_config *config, struct service *
     }
     s->config = *config;
     s->upsert = operation_named("upsert_points");
+    s->retrieve = operation_named("retrieve_points");
+    s->scroll = operation_named("scroll_points");
     s->search = operation_named("search_points");
+    s->search_batch = operation_named("query_points_batch");
     s->started_s = wall_s(s);
     (void)pthread_rwlock_init(&s->keys_lock, NULL);
     if (operation_counters_new(gateway_metrics(g), gateway_clock(g), &s->by_operation) !=

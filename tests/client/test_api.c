@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-#include "client/hits.h"
+#include "client/block.h"
 #include "client/shoal.h"
 #include "tests/support/heap.h"
 
@@ -96,48 +96,61 @@ static void test_wrong_ids_are_refused(void **state)
 
 /* --- hits ------------------------------------------------------------------------------------- */
 
-static void test_hits_own_what_they_point_to(void **state)
+static void test_a_result_owns_what_it_points_to(void **state)
 {
     (void)state;
-    struct hits *h = NULL;
-    struct shoal_hit *room = NULL;
     char payload[] = "{\"a\":1}";
     float vector[3] = { 1, 2, 3 };
-    assert_int_equal(hits_new(2, &h, &room), SHOAL_OK);
-    assert_int_equal(h->pub.len, 2);
-    assert_ptr_equal(h->pub.hits, room);
-    assert_null(room[1].payload);
-    assert_int_equal(hits_set_payload(h, &room[0], slice_from_str(payload)), SHOAL_OK);
-    assert_int_equal(hits_set_vector(h, &room[0], vector, 3), SHOAL_OK);
-    assert_int_equal(hits_set_payload(h, &room[1], slice_make(NULL, 0)), SHOAL_OK);
-    assert_int_equal(hits_set_vector(h, &room[1], NULL, 0), SHOAL_OK);
+    const struct vectors vectors = vectors_single(vector);
+    struct shard_record records[2] = { { .payload = slice_from_str(payload),
+                                         .vectors = &vectors } };
+    struct wire_points points = { .spaces = { 1, { { .dim = 3 } } }, .records = records, .len = 2 };
+    const struct wire_read read = { .kind = WIRE_READ_IDS };
+    struct shoal_result *result = NULL;
+    assert_int_equal(block_to_result(&read, &points, &result, NULL), SHOAL_OK);
     memset(payload, 'x', sizeof(payload));
     memset(vector, 0, sizeof(vector));
-    assert_string_equal(h->pub.hits[0].payload, "{\"a\":1}");
-    assert_true(h->pub.hits[0].vector[2] == 3);
-    assert_null(h->pub.hits[1].payload);
-    assert_null(h->pub.hits[1].vector);
-    shoal_hits_free(&h->pub);
-    assert_int_equal(hits_new(0, &h, &room), SHOAL_OK);
-    assert_int_equal(h->pub.len, 0);
-    shoal_hits_free(&h->pub);
+    const struct shoal_vectors *column = result->points.vectors;
+    assert_int_equal(result->points.len, 2);
+    assert_string_equal(result->points.payloads[0], "{\"a\":1}");
+    assert_true(column->present[0] && column->values[2] == 3);
+    assert_null(result->points.payloads[1]);
+    assert_true(!column->present[1] && column->values[5] == 0);
+    shoal_result_free(result);
+    points.len = 0;
+    assert_int_equal(block_to_result(&read, &points, &result, NULL), SHOAL_OK);
+    assert_int_equal(result->points.len + result->points.vectors_len, 0);
+    shoal_result_free(result);
+    points.searches_len = 1;
+    assert_int_equal(block_to_result(&read, &points, &result, NULL), SHOAL_EPROTO);
+    shoal_result_free(NULL);
     shoal_hits_free(NULL);
 }
 
-static void test_hits_survive_each_failed_allocation(void **state)
+static void test_a_result_survives_each_failed_allocation(void **state)
 {
     (void)state;
+    static const float vector[4096];
+    static struct shard_record records[1000];
+    const struct vectors vectors = { .of = { vector, vector }, .len = { 0, 4096 } };
+    const uint32_t count = 1000;
+    const struct wire_points points = {
+        .spaces = { 2, { { .dim = 8 }, { SLICE_LIT("s"), VECTOR_SPARSE, 1 } } },
+        .records = records,
+        .len = count,
+        .counts = &count,
+        .searches_len = 1,
+    };
+    const struct wire_read read = { .kind = WIRE_READ_NEAREST, .searches_len = 1 };
+    records[7] = (struct shard_record){ .payload = SLICE_LIT("{}"), .vectors = &vectors };
     enum shoal_err rc = SHOAL_ENOMEM;
     for (size_t nth = 0; rc == SHOAL_ENOMEM && nth < TEST_ALLOCS_MAX; nth++) {
-        struct hits *h = NULL;
-        struct shoal_hit *room = NULL;
+        struct shoal_result *result = NULL;
         test_heap_fail_at(nth);
-        rc = hits_new(1000, &h, &room);
+        rc = block_to_result(&read, &points, &result, NULL);
         test_heap_fail_never();
-        assert_true((rc == SHOAL_OK) == (h != NULL));
-        if (rc == SHOAL_OK) {
-            shoal_hits_free(&h->pub);
-        }
+        assert_true((rc == SHOAL_OK) == (result != NULL));
+        shoal_result_free(result);
         assert_int_equal(test_heap_live(), 0);
     }
     assert_int_equal(rc, SHOAL_OK);
@@ -290,8 +303,8 @@ int main(void)
         cmocka_unit_test_teardown(test_public_codes_are_the_inner_ones, teardown),
         cmocka_unit_test_teardown(test_ids_are_read_and_printed, teardown),
         cmocka_unit_test_teardown(test_wrong_ids_are_refused, teardown),
-        cmocka_unit_test_teardown(test_hits_own_what_they_point_to, teardown),
-        cmocka_unit_test_teardown(test_hits_survive_each_failed_allocation, teardown),
+        cmocka_unit_test_teardown(test_a_result_owns_what_it_points_to, teardown),
+        cmocka_unit_test_teardown(test_a_result_survives_each_failed_allocation, teardown),
         cmocka_unit_test_teardown(test_hit_ids_keep_their_kind, teardown),
         cmocka_unit_test_teardown(test_wrong_addresses_are_refused, teardown),
         cmocka_unit_test_teardown(test_opening_survives_each_failed_allocation, teardown),

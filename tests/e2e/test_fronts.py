@@ -8,6 +8,7 @@ import os
 import pathlib
 import subprocess
 import sys
+from array import array
 
 import pytest
 from grpc_calls import Grpc, pb
@@ -68,6 +69,20 @@ class JsonFront:
         status, hits = self.call("POST", f"/collections/{name}/points/search", body)
         return status, hits and [(h["id"], h["score"], h["payload"]) for h in hits]
 
+    def get(self, name, *numbers):
+        body = {"ids": numbers, "with_payload": True}
+        status, points = self.call("POST", f"/collections/{name}/points", body)
+        return status, points and [(p["id"], p["payload"]) for p in points]
+
+    def scroll(self, name, limit=10):
+        status, page = self.call("POST", f"/collections/{name}/points/scroll", {"limit": limit})
+        return status, page and [(p["id"], p["payload"]) for p in page["points"]]
+
+    def batch(self, name, *vectors):
+        body = {"searches": [{"query": vector, "limit": 1} for vector in vectors]}
+        status, found = self.call("POST", f"/collections/{name}/points/query/batch", body)
+        return status, found and [hit["id"] for hits in found for hit in hits["points"]]
+
     def counted(self):
         """Returns how many upserts and searches the metrics have, by status."""
         told = self.call("GET", "/telemetry?details_level=3")[1]["requests"]["rest"]["responses"]
@@ -77,23 +92,47 @@ class JsonFront:
 
 
 class BinaryFront(JsonFront):
+    def ids(self, *numbers):
+        return b"".join(bytes(self.c.Id(number=number)) for number in numbers)
+
     def upsert(self, name, number, vector, payload):
-        row = (ctypes.c_float * len(vector))(*vector)
-        points = self.c.Points(len=1, dim=len(vector), ids=ctypes.pointer(self.c.Id(number=number)),
-                               vectors=ctypes.addressof(row), wait=True,
-                               payloads=(ctypes.c_char_p * 1)(json.dumps(payload).encode()))
-        return self.c.lib.shoal_upsert(self.handle, name.encode(), points, self.why), None
+        column = self.c.Vectors(dim=len(vector), values=self.c.chars(array("f", vector).tobytes()))
+        block = self.c.Block(1, self.c.chars(self.ids(number)), ctypes.pointer(column), 1,
+                             (ctypes.c_char_p * 1)(json.dumps(payload).encode()))
+        return self.c.lib.shoal_upsert_block(self.handle, name.encode(), block,
+                                             self.c.Write(wait=True), self.why), None
+
+    def read(self, function, name, *arguments):
+        out = ctypes.c_void_p()
+        status = function(self.handle, name.encode(), *arguments, out, self.why)
+        if status != OK:
+            return status, None
+        found = self.c.Result.from_address(out.value)
+        ids = ctypes.cast(found.ids, ctypes.POINTER(self.c.Id))
+        points = [(ids[n].number, *(found.scores[n:n + 1] if found.scores else []),
+                   json.loads(found.payloads and found.payloads[n] or "{}"))
+                  for n in range(found.len)]
+        self.c.lib.shoal_result_free(out)
+        return status, points
 
     def search(self, name, vector, limit=10, where=None):
-        row = (ctypes.c_float * len(vector))(*vector)
-        search = self.c.Search(vector=ctypes.addressof(row), dim=len(vector), limit=limit,
+        search = self.c.Search(array("f", vector).tobytes(), len(vector), limit,
                                filter=where and json.dumps(where).encode(), with_payload=True)
-        found = ctypes.POINTER(self.c.Hits)()
-        status = self.c.lib.shoal_search(self.handle, name.encode(), search, found, self.why)
-        hits = found.contents.hits[:found.contents.len] if found else None
-        result = hits and [(h.id.number, h.score, json.loads(h.payload or "{}")) for h in hits]
-        self.c.lib.shoal_hits_free(found)
-        return status, result
+        return self.read(self.c.lib.shoal_search_batch, name, search, 1)
+
+    def get(self, name, *numbers):
+        return self.read(self.c.lib.shoal_get_block, name, self.ids(*numbers), len(numbers),
+                         self.c.Select(with_payload=True))
+
+    def scroll(self, name, limit=10):
+        return self.read(self.c.lib.shoal_scroll_block, name, self.c.Page(limit=limit),
+                         self.c.Select(with_payload=True))
+
+    def batch(self, name, *vectors):
+        searches = (self.c.Search * len(vectors))(
+            *(self.c.Search(array("f", vector).tobytes(), len(vector), 1) for vector in vectors))
+        status, hits = self.read(self.c.lib.shoal_search_batch, name, searches, len(vectors))
+        return status, hits and [hit[0] for hit in hits]
 
 
 class GrpcFront(JsonFront):
@@ -213,6 +252,29 @@ def test_a_handle_that_acts_for_a_user(connect):
     assert [hit[0] for hit in db.search("notes", [1, 0])[1]] == [5, 1]
     assert db.search("notes", [1, 0], limit=1)[1] == [(5, 5, {"tenant": "ada"})]
     assert db.call("DELETE", "/collections/notes")[0] == DENIED
+
+
+@pytest.mark.parametrize("front", [front for front in FRONTS if "grpc" not in front])
+def test_reads_obey_readers_expiry_and_strict_mode(connect):
+    db = connect(OPERATOR)
+    strict = {"enabled": True, "max_query_limit": 50, "search_max_batchsize": 2}
+    assert db.call("PUT", "/collections/notes", {**SETTINGS, "strict_mode_config": strict})[0] == OK
+    payloads = [{"tenant": "ada", "_readers": ["group:hr"]}, {"tenant": "bob"},
+                {"tenant": "ada", "_readers": ["group:board"]},
+                {"tenant": "ada", "_expires_at": "2001-01-01T00:00:00Z"}]
+    assert [db.upsert("notes", n, [n, 0], p)[0] for n, p in enumerate(payloads, 1)] == [OK] * 4
+    assert db.get("notes", 1, 2, 3, 4) == db.scroll("notes") == (OK, [*enumerate(payloads[:3], 1)])
+    assert db.batch("notes", [1, 0], [-1, 0]) == (OK, [3, 1])
+    assert [db.scroll("notes", 51), db.batch("notes", *[[1, 0]] * 3), db.get("nowhere", 1)] == [
+        (INVALID, None), (INVALID, None), (NOT_FOUND, None)]
+    told = db.call("GET", "/telemetry?details_level=3")[1]["requests"]["rest"]["responses"]
+    assert {route.rpartition("}")[2]: sorted(statuses) for route, statuses in told.items()
+            if route.startswith("POST")} == {"/points": ["200", "404"],
+                                             "/points/scroll": ["200", "400"],
+                                             "/points/query/batch": ["200", "400"]}
+    db.act_for("ada", "hr")
+    assert db.get("notes", 1, 2, 3, 4) == db.scroll("notes") == (OK, [(1, payloads[0])])
+    assert db.batch("notes", [1, 0], [-1, 0]) == (OK, [1, 1])
 
 
 def logged(path, count):

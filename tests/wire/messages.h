@@ -3,7 +3,7 @@
 #ifndef SHOAL_TESTS_WIRE_MESSAGES_H
 #define SHOAL_TESTS_WIRE_MESSAGES_H
 
-#include "wire/message.h"
+#include "wire/points_message.h"
 
 static const struct wire_meta meta_sample = { .timeout_ms = 1500, .trace_id = 0x0123456789abcdef };
 
@@ -50,6 +50,53 @@ static const struct wire_upsert upsert_sample = { .collection = { "books", 5 },
                                                   .ids = ids_sample,
                                                   .vectors = vectors_sample,
                                                   .payloads = texts_sample };
+static const struct slice shard_keys_sample[] = { { "7", 1 }, { "\"eu\"", 4 } };
+static const struct wire_upsert keyed_sample = { .collection = { "books", 5 },
+                                                 .points_len = 2,
+                                                 .spaces = SPACES_SAMPLE,
+                                                 .ids = ids_sample,
+                                                 .vectors = vectors_sample,
+                                                 .payloads = texts_sample,
+                                                 .shard_keys = shard_keys_sample };
+#define wire_encode_keyed wire_encode_upsert
+#define wire_decode_keyed wire_decode_upsert
+static const struct wire_nearest nearest_sample[] = {
+    { .dim = 4, .vector = floats_sample, .limit = 10, .ef = 99, .with_payload = true },
+    { .using = { "title", 5 },
+      .filter = { "{}", 2 },
+      .dim = 2,
+      .vector = floats_sample + 4,
+      .limit = 1,
+      .exact = true,
+      .has_threshold = true,
+      .threshold = 0.25f,
+      .with_vector = true },
+};
+static const struct wire_read read_sample = { .kind = WIRE_READ_NEAREST,
+                                              .collection = { "books", 5 },
+                                              .credential = { "key", 3 },
+                                              .latest = true,
+                                              .with_vectors = true,
+                                              .has_vector_name = true,
+                                              .vector_name = { "title", 5 },
+                                              .shard_key = { "7", 1 },
+                                              .ids = ids_sample,
+                                              .ids_len = 2,
+                                              .offset = &ids_sample[1],
+                                              .limit = 100,
+                                              .filter = { "{}", 2 },
+                                              .searches = nearest_sample,
+                                              .searches_len = 2 };
+static const uint32_t hit_counts_sample[] = { 0, 2 };
+static const struct wire_points points_sample = { .spaces = SPACES_SAMPLE,
+                                                  .records = hits_sample,
+                                                  .len = 2,
+                                                  .shard_keys = shard_keys_sample,
+                                                  .next = &ids_sample[1],
+                                                  .counts = hit_counts_sample,
+                                                  .searches_len = 2,
+                                                  .shards_asked = 3,
+                                                  .shards_answered = 2 };
 static const struct wire_search search_sample = {
     .collection = { "books", 5 },
     .using = { "title", 5 },
@@ -185,6 +232,9 @@ static const struct wire_embed_reply embed_reply_sample = {
 #define MESSAGES_LIST(REQUEST, REPLY)                                 \
     REQUEST(call, struct wire_call, WIRE_CALL)                        \
     REQUEST(upsert, struct wire_upsert, WIRE_UPSERT)                  \
+    REQUEST(keyed, struct wire_upsert, WIRE_UPSERT_KEYED)             \
+    REQUEST(read, struct wire_read, WIRE_READ)                        \
+    REPLY(points, struct wire_points, WIRE_POINTS)                    \
     REQUEST(search, struct wire_search, WIRE_SHARD_SEARCH)            \
     REQUEST(piece, struct wire_piece, WIRE_SHARD_PIECE_PUT)           \
     REQUEST(stream_ref, struct wire_stream_ref, WIRE_STREAM_NEXT)     \

@@ -147,6 +147,12 @@ static void test_damage_never_gives_half_a_message(void **state)
     }
 }
 
+/* It is one message of two kinds. */
+static bool is_upsert(const struct message_case *c)
+{
+    return strcmp(c->name, "upsert") == 0 || strcmp(c->name, "keyed") == 0;
+}
+
 static void test_a_message_is_not_taken_for_another(void **state)
 {
     (void)state;
@@ -159,7 +165,9 @@ static void test_a_message_is_not_taken_for_another(void **state)
             struct buf out;
             buf_init(&out, WIRE_MESSAGE_MAX);
             enum shoal_err rc = again(&message_cases[j], buf_slice(&b), &out, NULL);
-            assert_int_equal(rc, i == j ? SHOAL_OK : SHOAL_EPROTO);
+            const bool is_same = i == j ||
+                                 (is_upsert(&message_cases[i]) && is_upsert(&message_cases[j]));
+            assert_int_equal(rc, is_same ? SHOAL_OK : SHOAL_EPROTO);
             buf_release(&out);
         }
         buf_release(&b);

@@ -194,12 +194,13 @@ static bool refuses_keyless(struct service *s, struct transport_exchange *x, con
     SCOPED(buf_release) struct buf reply = buf_make(WIRE_MESSAGE_MAX);
     struct wire_sender sender;
     struct call call;
-    service_begin(s, &call, f->kind == WIRE_UPSERT ? s->upsert : s->search, &arena, deadline_ns);
+    service_begin(s, &call, front_points_writes(f) ? s->upsert : s->search, &arena, deadline_ns);
     (void)wire_decode_sender(f, &arena, &sender); /* A broken frame has no key. */
     const enum shoal_err rc = keyless_check_credential(sender.credential, &call.why);
     if (rc != SHOAL_OK) {
+        const struct frame replied = front_points_replied(f);
         service_finish(&call, service_status(rc));
-        rpc_reply(x, f, rc, &reply, &call.why);
+        rpc_reply(x, &replied, rc, &reply, &call.why);
     }
     return rc != SHOAL_OK;
 }

@@ -7,6 +7,7 @@
 #include "query/query.h"
 #include "server/directory/catalog_seat.h"
 #include "server/front/nng/front_calls.h"
+#include "server/front/nng/front_points.h"
 #include "server/gateway/gateway_session.h"
 #include "server/module.h"
 #include "server/service/operation.h"
@@ -195,10 +196,10 @@ static enum shoal_err dispatch(struct front_message *m)
     const struct frame *f = &m->frame;
     m->memory->part = reads_shard(f) ? MEMORY_SHARD_READS : MEMORY_REQUESTS;
     m->memory->deadline_ns = m->deadline_ns;
-    MEMORY_CLAIMING(reads_shard(f) || f->kind == WIRE_UPSERT || f->kind == WIRE_SEARCH ? m->memory
-                                                                                       : NULL);
-    /* Clients send the kinds up to this one. Their calls are looked at one by one. */
-    if (m->exchange->is_client && f->kind > WIRE_STREAM_CANCEL) {
+    MEMORY_CLAIMING(reads_shard(f) || front_points_takes(f) ? m->memory : NULL);
+    /* Clients send the kinds up to this one, and those on points. Their calls are looked at one by
+     * one. */
+    if (m->exchange->is_client && f->kind > WIRE_STREAM_CANCEL && !front_points_takes(f)) {
         return refuse_client(m);
     }
     switch ((enum wire_kind)f->kind) {
@@ -209,6 +210,8 @@ static enum shoal_err dispatch(struct front_message *m)
     case WIRE_STREAM_NEXT:
     case WIRE_STREAM_CANCEL: streams_answer(parts->streams, TAKE(m->exchange), f); return SHOAL_OK;
     case WIRE_UPSERT:
+    case WIRE_UPSERT_KEYED:
+    case WIRE_READ:
     case WIRE_SEARCH:
         TRY(check_gateway(m));
         parts->routes->points(parts->routes->arg, TAKE(m->exchange), f, m->deadline_ns);
@@ -270,7 +273,7 @@ static void refuse(struct transport_exchange *x, const struct frame *f, enum sho
 static bool run_here(struct front_nng *front, struct front_job *job, const struct frame *f)
 {
     const bool is_probe = f->kind == WIRE_RAFT && f->raw.len == 0;
-    if (f->kind != WIRE_SEARCH && f->kind != WIRE_SHARD_SEARCH && !is_probe) {
+    if (f->kind != WIRE_SHARD_SEARCH && !is_probe && !front_points_is_quick(f)) {
         return false;
     }
     const bool may = atomic_fetch_add(&front->lent, 1) < front->transport->lent;
@@ -320,8 +323,8 @@ static struct pool *pool_for_call(const struct front_nng *front, const struct fr
 
 static struct pool *pool_for(const struct front_nng *front, const struct frame *f)
 {
-    if (f->kind == WIRE_SEARCH || f->kind == WIRE_UPSERT) {
-        return f->kind == WIRE_SEARCH ? front->searches : front->upserts;
+    if (front_points_takes(f)) {
+        return front_points_writes(f) ? front->upserts : front->searches;
     }
     if (f->kind == WIRE_SHARD_WRITE) {
         return front->writes;

@@ -19,7 +19,7 @@ enum shoal_err rest_get_point(struct rest_call *call)
                        "integer or a UUID",
                        (int)(text.len < 80 ? text.len : 80), text.data);
     }
-    const struct shard_fetch what = rest_points_fetch(&all, rest_all_spaces(&collection->schema));
+    const struct shard_fetch what = rest_points_fetch(&all, points_all_spaces(&collection->schema));
     TRY(points_retrieve(&call->base, collection, &id, 1, what, &page));
     if (page.list.len == 0) {
         return rest_points_missing(call, &id);

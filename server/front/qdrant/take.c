@@ -1,4 +1,5 @@
 #include "server/front/qdrant/take.h"
+#include "server/service/points/point_calls.h"
 
 #include "base/scope.h"
 #include "shard/field/datetime.h"
@@ -157,16 +158,6 @@ enum shoal_err rest_take_names(struct json_reader *r, struct json_value v, void 
     return SHOAL_OK;
 }
 
-/* Spaces that a shard knows before this process does are left out, too. */
-uint32_t rest_all_spaces(const struct schema *schema)
-{
-    uint32_t active = 0;
-    uint32_t standby = 0;
-    const uint32_t hidden = schema_find_standby(schema, &active, &standby) ? 1u << standby : 0;
-    const uint32_t spaces = schema_spaces(schema) & ~hidden;
-    return spaces != 0 ? spaces : SPACES_ALL;
-}
-
 enum shoal_err rest_take_with_vector(struct json_reader *r, struct json_value v, void *u32_out)
 {
     uint32_t *spaces = u32_out;
@@ -177,6 +168,6 @@ enum shoal_err rest_take_with_vector(struct json_reader *r, struct json_value v,
     if (!json_bool(v, &all)) {
         return json_wrong(r, v, "true, false or an array of vector names");
     }
-    *spaces = all ? rest_all_spaces(rest_scope(r)->schema) : 0;
+    *spaces = all ? points_all_spaces(rest_scope(r)->schema) : 0;
     return SHOAL_OK;
 }

@@ -64,7 +64,4 @@ SHOAL_MUST_CHECK enum shoal_err rest_keep_query(struct json_reader *r, struct js
 /* What the vectors of an op look like. */
 void rest_fill_dims(const struct json_reader *r, struct op *op);
 
-/* Returns the spaces that "with_vector": true means: all but that of a standby embedder. */
-uint32_t rest_all_spaces(const struct schema *schema);
-
 #endif

@@ -47,6 +47,16 @@ enum shoal_err points_update(struct call *call, const struct collection *c, stru
     return rc == SHOAL_OK ? points_write(call, c, op, 0, out) : rc;
 }
 
+/* Spaces that a shard knows before this process does are left out, too. */
+uint32_t points_all_spaces(const struct schema *schema)
+{
+    uint32_t active = 0;
+    uint32_t standby = 0;
+    const uint32_t hidden = schema_find_standby(schema, &active, &standby) ? 1u << standby : 0;
+    const uint32_t spaces = schema_spaces(schema) & ~hidden;
+    return spaces != 0 ? spaces : SPACES_ALL;
+}
+
 enum shoal_err points_retrieve(struct call *call, const struct collection *c,
                                const struct point_id *ids, size_t len, struct shard_fetch what,
                                struct points_page *out)

@@ -33,6 +33,9 @@ SHOAL_MUST_CHECK enum shoal_err points_update(struct call *call, const struct co
                                               struct op *op, const struct text_vector *texts,
                                               struct query_written *out);
 
+/* Returns the spaces that a request for all vectors means: all but that of a standby embedder. */
+uint32_t points_all_spaces(const struct schema *schema);
+
 struct points_page {
     struct query_records list;
     const struct order_value

@@ -2,7 +2,7 @@
  *
  * A front that has built ops or plans itself, as Qdrant's does, checks them with strict_hold.h and
  * then calls points_write or points_query. The binary fronts have only names and vectors, and call
- * points_upsert and points_search, which end in those two.
+ * point_blocks.h, which ends here.
  *
  * Errors are those of query/query.h, with their text in call->why. */
 #ifndef SHOAL_SERVER_SERVICE_POINTS_POINTS_H
@@ -24,30 +24,6 @@ SHOAL_MUST_CHECK enum shoal_err points_query(struct call *call, const struct col
 SHOAL_MUST_CHECK enum shoal_err points_query_all(struct call *call, const struct collection *c,
                                                  const struct query_plan *plans, size_t len,
                                                  struct query_answer *answers);
-
-struct points_upsert {
-    uint32_t len;
-    const struct point_id *ids;
-    const struct slice *payloads;
-    struct vector_spaces spaces;   /* by name, in any order */
-    const struct vectors *vectors; /* for each point, in the order of `spaces` */
-};
-SHOAL_MUST_CHECK enum shoal_err points_upsert(struct call *call,
-                                              const struct points_upsert *request,
-                                              struct query_written *out);
-
-struct points_search {
-    struct slice using; /* the name of the vector */
-    enum vector_kind kind;
-    uint32_t dim;
-    struct slice filter; /* JSON; empty: none */
-    bool with_vector;
-    struct query_search search; /* but for its space, its filter and the spaces to fetch */
-};
-/* The hits are the records of `out`, in the call's arena. They live as long as the work runs. */
-SHOAL_MUST_CHECK enum shoal_err points_search(struct call *call,
-                                              const struct points_search *request,
-                                              struct shard_answer *out);
 
 /* Refuses vectors of another embedder, and warns of odd readers. Call it for all ops of a request
  * before the first is written. */
