@@ -1,5 +1,6 @@
 #include "wire/bundle.h"
 
+#include "base/array.h"
 #include "base/bytes.h"
 #include "base/mem.h"
 #include "wire/frame_builder.h"
@@ -73,8 +74,8 @@ struct bundle {
     struct transport_reply *reply;
     atomic_uint holders; /* of replies to parts, which point into that of the bundle */
     uint32_t timeout_ms;
-    size_t len;
-    struct bundled_call calls[BUNDLE_PARTS_MAX];
+    struct bundled_call *calls; /* They stay where they are once it is sent. */
+    size_t len, cap;
 };
 
 /* What a part of a bundle that is served is answered through. */
@@ -86,6 +87,12 @@ struct bundled_exchange {
 
 static void answer_part(struct transport_exchange *x, struct slice message);
 
+static void bundle_free(struct bundle *b)
+{
+    mem_free(b->calls);
+    mem_free(b);
+}
+
 static struct slice bytes_of_part(const struct transport_reply *r)
 {
     return ((const struct bundled_call *)r)->answer;
@@ -96,7 +103,7 @@ static void free_part(struct transport_reply *r)
     struct bundle *b = ((struct bundled_call *)r)->bundle;
     if (atomic_fetch_sub(&b->holders, 1) == 1) {
         transport_reply_free(b->reply);
-        mem_free(b);
+        bundle_free(b);
     }
 }
 
@@ -111,7 +118,7 @@ static void fail_all(struct bundle *b, enum shoal_err rc)
     for (size_t i = 0; i < b->len; i++) {
         b->calls[i].on_reply(b->calls[i].arg, rc, NULL);
     }
-    mem_free(b);
+    bundle_free(b);
 }
 
 static void on_bundle_reply(void *arg, enum shoal_err rc, struct transport_reply *reply)
@@ -178,6 +185,7 @@ enum shoal_err bundler_call(struct bundler *b, struct transport_peer *peer, stru
     if (bundle == NULL) {
         return SHOAL_ENOMEM;
     }
+    TRY(ARRAY_RESERVE(NULL, bundle->calls, bundle->len, &bundle->cap, 1));
     const size_t number = bundle->len++;
     bundle->calls[number] = (struct bundled_call){ .reply.transport = &of_parts,
                                                    .bundle = bundle,
@@ -206,6 +214,7 @@ static void send_bundle(struct bundle *b)
     enum shoal_err rc = frame__end(&b->builder);
     struct buf message = b->message; /* The reply may free the bundle before the call returns. */
     const bool is_alone = b->len == 1;
+    rc = b->len == 0 ? SHOAL_ENOMEM : rc; /* There was no room for its only call. */
     if (rc == SHOAL_OK && is_alone) {
         const struct bundled_call *only = &b->calls[0];
         rc = transport_call(b->peer, slice_make(message.data + only->at, only->len), b->timeout_ms,
@@ -218,7 +227,7 @@ static void send_bundle(struct bundle *b)
     if (rc != SHOAL_OK) {
         fail_all(b, rc);
     } else if (is_alone) {
-        mem_free(b);
+        bundle_free(b);
     }
 }
 

@@ -107,25 +107,52 @@ static void answer_handshake(struct listener *l, struct transport_exchange *x,
     buf_release(&reply);
 }
 
-static void take_request(struct pipe *p, struct message *m)
+/* Returns whether the message opens the connection, and is answered. */
+static bool answer_opening(struct pipe *p, struct message *m)
 {
     struct listener *l = transport_nng__pipe_owner(p);
     struct handshake dialer;
     SCOPED(buf_release) struct buf reply = buf_make(WIRE_MESSAGE_MAX);
-    transport_nng__pipe_hold(p); /* until it is answered */
-    m->as.exchange.zone = transport_nng__pipe_zone(p);
     if ((l->base.transport->shakes_hands || l->base.transport->zone[0] != '\0') &&
         handshake_decode(transport_nng__frame_of(m), false, &dialer)) {
         transport_nng__pipe_take_zone(p, dialer.zone);
         answer_handshake(l, &m->as.exchange, &dialer);
-        return;
+        return true;
     }
     if (peer_trust_answer(trust_of(l), transport_nng__pipe_standing(p), transport_nng__frame_of(m),
                           &reply)) {
         transport_nng__answer(&m->as.exchange, buf_slice(&reply));
-        return;
+        return true;
     }
-    l->on_request(l->arg, &m->as.exchange, transport_nng__frame_of(m));
+    return false;
+}
+
+/* `on_request` may keep its thread, so each of its requests needs another. */
+static size_t burst_max(struct pipe *p)
+{
+    const struct listener *l = transport_nng__pipe_owner(p);
+    return atomic_load(&l->base.on_burst) != NULL ? TRANSPORT_BURST_MAX : 1;
+}
+
+static void take_requests(struct pipe *p, struct message *const *list, size_t len)
+{
+    struct listener *l = transport_nng__pipe_owner(p);
+    struct transport_request requests[TRANSPORT_BURST_MAX];
+    size_t n = 0;
+    for (size_t i = 0; i < len; i++) {
+        struct message *m = list[i];
+        transport_nng__pipe_hold(p); /* until it is answered */
+        m->as.exchange.zone = transport_nng__pipe_zone(p);
+        if (!answer_opening(p, m)) {
+            requests[n++] = (struct transport_request){ &m->as.exchange,
+                                                        transport_nng__frame_of(m) };
+        }
+    }
+    if (n == 1) {
+        l->on_request(l->arg, requests[0].exchange, requests[0].message);
+    } else if (n > 1) {
+        atomic_load (&l->base.on_burst)(l->arg, requests, n);
+    }
 }
 
 /* What a caller gets for an answer that is over the limit. */
@@ -205,7 +232,8 @@ static const struct pipe_ops ops = {
     .greeted = greeted,
     .admit = admit,
     .screen = screen,
-    .take = take_request,
+    .burst_max = burst_max,
+    .take = take_requests,
     .over = over,
     .gone = gone,
 };

@@ -474,6 +474,19 @@ static void take_reply(struct pipe *p, struct message *m)
     }
 }
 
+static size_t burst_max(struct pipe *p)
+{
+    (void)p;
+    return TRANSPORT_BURST_MAX;
+}
+
+static void take_replies(struct pipe *p, struct message *const *list, size_t len)
+{
+    for (size_t i = 0; i < len; i++) {
+        take_reply(p, list[i]);
+    }
+}
+
 /* Whether a request was seen is not known: its caller decides what to do. */
 static void end_sent(struct nng_peer *peer)
 {
@@ -552,7 +565,8 @@ static const struct pipe_ops ops = {
     .takes_quickly = true,
     .greeted = greeted,
     .admit = admit,
-    .take = take_reply,
+    .burst_max = burst_max,
+    .take = take_replies,
     .over = over,
     .gone = gone,
 };

@@ -1,8 +1,8 @@
-/* What comes is read into a `struct message`; when that is whole, the pipe goes on with a new one.
- * Reading goes on before the owner gets the message, since that may keep the thread; where several
- * messages came at once, the next is taken by another thread. An owner that takes quickly gets them
- * all from one thread. Memory grows with what came, not with
- * what was announced.
+/* What comes is read into a `struct message`. Small messages are copied out of it; a large one is
+ * handed over in it, and the pipe goes on with a new one. The owner gets the messages that came at
+ * once as one burst. Reading goes on before that, since the owner may keep the thread; what is
+ * beyond a burst is taken by another thread. An owner that takes quickly gets all from one thread.
+ * Memory grows with what came, not with what was announced.
  *
  * NNG ends a connection over TLS when anything on it is cancelled, and loses what it has taken and
  * not sent yet. There a pipe that is stopped reads on until nobody else holds it. Then it sends a
@@ -33,6 +33,7 @@
 
 #define ROOM_FIRST 4096u
 #define ROOM_KEPT_MAX (64u << 10) /* who sent much in one message may not again */
+#define COPIED_MAX (16u << 10)
 /* Where a message's ids begin in `bytes`, so that its frame is aligned to 16 behind a single one.
  */
 #define IDS_AT (16u - PIPE_ID_LEN)
@@ -220,14 +221,22 @@ static struct message *message_new(struct pipe *p, size_t room)
     return m;
 }
 
-/* For all of a message of `len`, or for twice what came of it. */
+/* Drops what was taken. A room that was filled is doubled, up to the size of the first message,
+ * which is `len`, or to that of a room that is kept. */
 static bool make_room(struct pipe *p, size_t len)
 {
     struct message *m = p->in;
-    if (m->len < m->room) {
+    const size_t most = len > ROOM_KEPT_MAX ? len : ROOM_KEPT_MAX;
+    const bool grows = m->len == m->room && m->room < most;
+    if (p->taken > 0) {
+        m->len -= p->taken;
+        memmove(received(p), received(p) + p->taken, m->len);
+        p->taken = 0;
+    }
+    if (!grows) {
         return true;
     }
-    const size_t room = len < 2 * m->room ? len : 2 * m->room;
+    const size_t room = most < 2 * m->room ? most : 2 * m->room;
     m = mem_realloc(m, sizeof(*m) + IDS_AT + room);
     if (m != NULL) {
         m->room = room;
@@ -236,11 +245,11 @@ static bool make_room(struct pipe *p, size_t len)
     return m != NULL;
 }
 
-/* The length of the first message with its prefix; UNKNOWN or NO_MESSAGE. */
+/* The length of the first message that is not taken, with its prefix; UNKNOWN or NO_MESSAGE. */
 static size_t first_len(const struct pipe *p)
 {
-    const char *at = received(p);
-    if (p->in->len < p->prefix_len) {
+    const char *at = received(p) + p->taken;
+    if (!p->greeted || p->in->len - p->taken < p->prefix_len) {
         return UNKNOWN;
     }
     const uint64_t len = bytes_get_be64(at + p->prefix_len - LENGTH_LEN);
@@ -333,53 +342,78 @@ static bool take_hello(struct pipe *p)
     return p->greeted;
 }
 
-enum pipe_reading { READING_FAILED, READING_PASSED_ON, READING_GOES_ON };
+enum pipe_reading { READING_FAILED, READING_PASSED_ON, READING_GOES_ON, READING_NEEDS_BYTES };
 
-/* Hands the first message, of `len` bytes with its prefix, to the owner. */
-static enum pipe_reading hand_over(struct pipe *p, size_t len)
+/* Takes the first message out of what came, and sets *out if it returns READING_GOES_ON. After a
+ * refusal of the owner the pipe may already be read by another thread. */
+static enum pipe_reading next_message(struct pipe *p, struct message **out)
 {
-    struct message *m = p->in;
-    const size_t ids_len = find_ids(m, len - p->prefix_len);
-    struct message *rest = ids_len == 0 ? NULL : rest_of(p, len);
-    if (rest == NULL) {
+    const size_t len = first_len(p);
+    if (len == NO_MESSAGE) {
         return READING_FAILED;
     }
-    m->ids_len = ids_len;
+    if (len == UNKNOWN || len > p->in->len - p->taken) {
+        return make_room(p, len) ? READING_NEEDS_BYTES : READING_FAILED;
+    }
+    const size_t message_len = len - p->prefix_len;
+    const bool is_copied = len <= COPIED_MAX || p->taken > 0;
+    SCOPED(mem_free)
+    struct message *made = is_copied ? message_new(p, message_len) : rest_of(p, len);
+    if (made == NULL) {
+        return READING_FAILED;
+    }
+    struct message *m = is_copied ? made : p->in;
+    if (is_copied) {
+        memcpy(m->bytes + IDS_AT, received(p) + p->taken + p->prefix_len, message_len);
+    }
+    m->ids_len = find_ids(m, message_len);
+    if (m->ids_len == 0) {
+        return READING_FAILED;
+    }
     if (!p->ops->admit(p, m)) {
-        mem_free(rest);
         return READING_PASSED_ON;
     }
-    m->len = len - p->prefix_len;
-    p->in = rest;
+    m->len = message_len;
+    p->taken += is_copied ? len : 0;
+    p->in = is_copied ? p->in : made;
+    made = NULL;
     if (p->ops->screen != NULL) {
         p->ops->screen(p, m);
     }
-    if (p->ops->takes_quickly && p->link.conn != NULL) {
-        p->ops->take(p, m);
-        return READING_GOES_ON;
-    }
-    transport_nng__pipe_hold(p);
-    if (p->in->len > 0) {
-        transport_nng__pipe_resume(p);
-    } else {
-        receive(p);
-    }
-    p->ops->take(p, m);
-    transport_nng__pipe_release(p);
-    return READING_PASSED_ON;
+    *out = m;
+    return READING_GOES_ON;
 }
 
-static enum pipe_reading read_message(struct pipe *p)
+/* Hands the owner the messages that have come whole. Returns READING_GOES_ON if this thread is
+ * still who reads. */
+static enum pipe_reading read_burst(struct pipe *p)
 {
-    const size_t len = p->greeted ? first_len(p) : UNKNOWN;
-    if (len == NO_MESSAGE || (len > p->in->len && !make_room(p, len))) {
-        return READING_FAILED;
+    struct message *burst[TRANSPORT_BURST_MAX];
+    const size_t most = p->ops->burst_max(p);
+    size_t len = 0;
+    enum pipe_reading reading = READING_GOES_ON;
+    assert(most > 0 && most <= TRANSPORT_BURST_MAX);
+    while (len < most && (reading = next_message(p, &burst[len])) == READING_GOES_ON) {
+        len++;
     }
-    if (len != UNKNOWN && len <= p->in->len) {
-        return hand_over(p, len);
+    if (reading == READING_GOES_ON && p->in->len == p->taken) {
+        reading = make_room(p, UNKNOWN) ? READING_NEEDS_BYTES : READING_FAILED;
     }
-    receive(p);
-    return READING_PASSED_ON;
+    const bool is_quick = p->ops->takes_quickly && p->link.conn != NULL;
+    if (is_quick && len > 0) {
+        p->ops->take(p, burst, len);
+    }
+    if (reading == READING_NEEDS_BYTES) {
+        receive(p);
+        reading = READING_PASSED_ON;
+    } else if (reading == READING_GOES_ON && !is_quick) {
+        transport_nng__pipe_resume(p);
+        reading = READING_PASSED_ON;
+    }
+    if (!is_quick && len > 0) {
+        p->ops->take(p, burst, len);
+    }
+    return reading;
 }
 
 /* False when the pipe cannot go on; else somebody else reads now. */
@@ -389,9 +423,11 @@ static bool read_on(struct pipe *p)
         return false;
     }
     enum pipe_reading reading = READING_GOES_ON;
+    transport_nng__pipe_hold(p); /* The next reader may release the hold of that role. */
     while (reading == READING_GOES_ON) {
-        reading = read_message(p);
+        reading = read_burst(p);
     }
+    transport_nng__pipe_release(p);
     return reading == READING_PASSED_ON;
 }
 
@@ -454,6 +490,7 @@ enum shoal_err transport_nng__pipe_new(const struct pipe_ops *ops, void *owner, 
     p->tls = transport_nng__has_scheme(url, "tls+tcp://");
     p->parcels = hello;
     p->parcels_end = &hello->next;
+    p->is_sending = true;
     p->in = message_new(p, ROOM_FIRST);
     if (p->in == NULL || nng_aio_alloc(&p->receive, on_received, p) != 0 ||
         nng_aio_alloc(&p->send, p->tls ? on_parted : NULL, p) != 0 ||

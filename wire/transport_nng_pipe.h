@@ -3,7 +3,7 @@
  *
  * It speaks the protocol of NNG's REQ and REP sockets itself, so that each may be the other side.
  * Those sockets wake a thread for a message's length, for its bytes, for the message and for one
- * that was sent; here one is woken for each message that comes.
+ * that was sent; here one is woken for all messages that come together.
  *
  * On the stream, by nanomsg's mappings of the scalability protocols: each side says hello (8 bytes:
  * "\0SP\0", its protocol, 0), then come messages: their length (8 bytes, big-endian; over ipc a
@@ -48,8 +48,10 @@ struct pipe_ops {
     bool (*admit)(struct pipe *p, const struct message *m);
     /* Sees each admitted message before the next one is read. May be NULL. */
     void (*screen)(struct pipe *p, struct message *m);
-    /* The message is the owner's now. The thread may be kept: the pipe is read on by another. */
-    void (*take)(struct pipe *p, struct message *m);
+    /* How many messages `take` may get at once, 1..TRANSPORT_BURST_MAX. */
+    size_t (*burst_max)(struct pipe *p);
+    /* The messages are the owner's now. The thread may be kept: the pipe is read on by another. */
+    void (*take)(struct pipe *p, struct message *const *list, size_t len);
     /* Nothing is taken any more. */
     void (*over)(struct pipe *p);
     /* Nothing is left of the pipe; not called when it was never started. */
@@ -92,7 +94,7 @@ int transport_nng__pipe_failure(const struct pipe *p);
 struct parcel *transport_nng__parcel_new(const char *url, const char *ids, size_t ids_len,
                                          struct slice frame);
 char *transport_nng__parcel_ids(struct parcel *parcel);
-/* Sends it in its turn, or drops it when the pipe is cut. */
+/* Sends it in its turn, or drops it when the pipe is cut. It heeds the thread's cork (cork.h). */
 void transport_nng__pipe_send(struct pipe *p, struct parcel *parcel);
 
 struct slice transport_nng__ids_of(const struct message *m);

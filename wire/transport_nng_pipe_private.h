@@ -47,17 +47,21 @@ struct pipe {
     bool greeted;
     int failure;
     struct message *in;
+    size_t taken; /* bytes at the beginning of `in` that were copied out as messages */
     struct peer_standing standing;
 
     struct mutex mutex;
-    /* guarded by mutex; the first belongs to who sends */
+    /* guarded by mutex; the first parcel belongs to who sends */
     struct parcel *parcels;
     struct parcel **parcels_end;
+    bool is_sending;            /* Somebody has that role. */
+    bool is_promised;           /* A cork holds the pipe, and will send its parcels. */
+    struct pipe *next_promised; /* that cork's own */
 };
 
 /* The bytes before a message's ids. */
 size_t transport_nng__prefix_len(const char *url);
-/* Sends until no parcel waits. The caller has put the first one there, and passes on a hold. */
+/* Sends until no parcel waits. The caller has the role of who sends, and passes on a hold. */
 void transport_nng__pipe_send_on(struct pipe *p);
 /* The callback of `send_slowly`. */
 void transport_nng__pipe_sent(void *arg);

@@ -1,17 +1,30 @@
 /* The sending side of a pipe.
  *
- * Parcels stand in a queue; whoever puts the first one there sends until it is empty. An aio
- * without a callback sends, and is nearly always done at once. If the socket takes no more, the aio
- * is cancelled, which it is only before it sent anything, and one that calls back waits instead.
- * Over TLS nothing may be cancelled, so the second one sends all.
+ * Parcels stand in a queue. Whoever puts one there while nobody sends takes that role, and sends
+ * until the queue is empty. Under a cork (cork.h) it takes the role only at the cork's end, and
+ * only if no other cork has promised that. So while the queue has a parcel, the pipe is sending or
+ * promised, and either keeps a hold on it. The pipe's mutex guards the queue and both flags, and is
+ * not held over a system call.
+ *
+ * On a stream, small parcels that wait together are joined. An aio without a callback sends, and is
+ * nearly always done at once. If the socket takes no more, the aio is cancelled, which it is only
+ * before it sent anything, and one that calls back waits instead. Over TLS nothing may be
+ * cancelled, so the second one sends all.
  *
  * On a connection of a port, one system call sends all parcels that wait, and the port calls back
  * where an aio would. */
 #include "base/bytes.h"
 #include "base/mem.h"
+#include "wire/cork.h"
 #include "wire/transport_nng_pipe_private.h"
 
+#include <assert.h>
 #include <string.h>
+
+/* Copying more costs as much as another write. */
+#define JOINED_BYTES_MAX (64u << 10)
+
+static _Thread_local struct cork *thread_cork;
 
 size_t transport_nng__prefix_len(const char *url)
 {
@@ -60,14 +73,41 @@ static bool sent(struct pipe *p, int rv, size_t len)
     const bool more = p->parcels != NULL;
     if (!more) {
         p->parcels_end = &p->parcels;
+        p->is_sending = false;
     }
     mutex_unlock(&p->mutex);
     mem_free(parcel);
     return more;
 }
 
+/* Appends to the first parcel those behind it. Without memory they go one by one. */
+static void join_parcels(struct pipe *p)
+{
+    SCOPED_LOCK(&p->mutex);
+    struct parcel *const first = p->parcels;
+    struct parcel *rest = first->next;
+    size_t len = first->len;
+    for (; rest != NULL && len + rest->len <= JOINED_BYTES_MAX; rest = rest->next) {
+        len += rest->len;
+    }
+    struct parcel *joined = len > first->len ? mem_realloc(first, sizeof(*first) + len) : NULL;
+    if (joined == NULL) {
+        return;
+    }
+    while (joined->next != rest) {
+        struct parcel *next = joined->next;
+        memcpy(joined->bytes + joined->len, next->bytes, next->len);
+        joined->len += next->len;
+        joined->next = next->next;
+        mem_free(next);
+    }
+    p->parcels = joined;
+    p->parcels_end = rest == NULL ? &joined->next : p->parcels_end;
+}
+
 static void send_first(struct pipe *p, nng_aio *aio)
 {
+    join_parcels(p);
     struct parcel *parcel = p->parcels;
     nng_iov iov = { .iov_buf = parcel->bytes + parcel->sent,
                     .iov_len = parcel->len - parcel->sent };
@@ -172,15 +212,59 @@ void transport_nng__pipe_sent(void *arg)
     }
 }
 
+/* Returns whether the caller is now who sends. */
+static bool begin_sending(struct pipe *p)
+{
+    assert(mutex_is_held(&p->mutex));
+    const bool begins = !p->is_sending && p->parcels != NULL;
+    p->is_sending = p->is_sending || begins;
+    return begins;
+}
+
 void transport_nng__pipe_send(struct pipe *p, struct parcel *parcel)
 {
+    struct cork *cork = thread_cork;
     mutex_lock(&p->mutex);
-    const bool first = p->parcels == NULL;
     *p->parcels_end = parcel;
     p->parcels_end = &parcel->next;
+    if (cork != NULL && !p->is_sending && !p->is_promised) {
+        transport_nng__pipe_hold(p);
+        p->is_promised = true;
+        p->next_promised = cork->promised;
+        cork->promised = p;
+    }
+    const bool sends = cork == NULL && begin_sending(p);
     mutex_unlock(&p->mutex);
-    if (first) {
+    if (sends) {
         transport_nng__pipe_hold(p);
         transport_nng__pipe_send_on(p);
+    }
+}
+
+/* --- corks ------------------------------------------------------------------------------------ */
+
+void cork_begin(struct cork *c)
+{
+    assert(thread_cork == NULL);
+    c->promised = NULL;
+    thread_cork = c;
+}
+
+void cork_end(struct cork *c)
+{
+    assert(thread_cork == c);
+    thread_cork = NULL;
+    while (c->promised != NULL) {
+        struct pipe *p = c->promised;
+        mutex_lock(&p->mutex);
+        c->promised = p->next_promised;
+        p->is_promised = false;
+        const bool sends = begin_sending(p);
+        mutex_unlock(&p->mutex);
+        if (sends) {
+            transport_nng__pipe_send_on(p);
+        } else {
+            transport_nng__pipe_release(p);
+        }
     }
 }
