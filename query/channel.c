@@ -3,6 +3,7 @@
 #include "base/mem.h"
 #include "base/pool_wait.h"
 #include "query/channel_ops.h"
+#include "query/channel_round.h"
 
 #include <assert.h>
 #include <string.h>
@@ -17,6 +18,18 @@ static atomic_uint local_reads;
 unsigned channel__local_reads(void)
 {
     return atomic_load(&local_reads);
+}
+
+void channel__count_local_reads(int change)
+{
+    atomic_fetch_add(&local_reads, (unsigned)change);
+}
+
+unsigned channel__idle_cores(void)
+{
+    const unsigned taken = 1 + channel__local_reads();
+    const unsigned cores = thread_cores();
+    return cores > taken && !channel_rounds_are_crowded() ? cores - taken : 0;
 }
 
 void channel_free(struct channel *ch)
@@ -46,6 +59,7 @@ static void init(struct channel *ch, const struct clock *clock, const struct sha
     call->clock = clock;
     call->request = *request;
     call->waiter = call;
+    call->together = 1;
     arena_init(&call->arena, CHANNEL_ARENA_MAX);
     mutex_init(&call->mutex);
     cond_init(&call->cond);
@@ -57,6 +71,10 @@ void channel__prepare_in(struct channel *ch, const struct clock *clock,
 {
     init(ch, clock, request, call);
     call->round = round;
+    if (round != NULL) {
+        call->lead = round->lead;
+        call->together = round->together;
+    }
     if (ch->ops->prepare != NULL) {
         ch->ops->prepare(call);
     }
@@ -91,9 +109,9 @@ void channel_start(struct channel_call *call)
         call->channel->ops->begin(call->channel, call);
         return;
     }
-    atomic_fetch_add(&local_reads, 1);
+    channel__count_local_reads(1);
     call->channel->ops->begin(call->channel, call);
-    atomic_fetch_sub(&local_reads, 1);
+    channel__count_local_reads(-1);
 }
 
 void channel_begin(struct channel *ch, const struct clock *clock,
@@ -107,6 +125,7 @@ void channel__begin_for(struct channel *ch, struct channel_call *by, struct chan
 {
     channel_prepare(ch, by->clock, &by->request, call);
     call->waiter = by;
+    call->together = by->together;
     channel_start(call);
 }
 
@@ -116,7 +135,7 @@ void channel__finish(struct channel_call *call)
     mutex_lock(&waiter->mutex);
     assert(!call->done);
     call->result.took_ns = clock_mono_ns(call->clock) - call->begun_ns;
-    const uint64_t us = call->result.took_ns / 1000 + 1;
+    const uint64_t us = call->result.took_ns / call->together / 1000 + 1;
     atomic_store_explicit(&call->channel->took_us[call->request.kind],
                           us < UINT32_MAX ? (unsigned)us : UINT32_MAX, memory_order_relaxed);
     call->done = true;

@@ -1,7 +1,10 @@
 /* A shard in this process: every call is a plain function call on the caller's thread, so a
  * laptop's single process pays for no message at all. */
+#include "query/channel_local.h"
+
 #include "base/mem.h"
 #include "query/channel_ops.h"
+#include "shard/shard_batch.h"
 
 #include <assert.h>
 
@@ -40,8 +43,60 @@ static enum shoal_err local_call(const struct local *l, struct channel_call *cal
 
 static void local_begin(struct channel *ch, struct channel_call *call)
 {
+    struct channel_group *g = call->waiter->group;
+    if (g != NULL) {
+        assert(g->len < CHANNEL_GROUP_MAX && (g->len == 0 || g->calls[0]->channel == ch));
+        g->calls[g->len++] = call;
+        return;
+    }
     call->result.rc = local_call((const struct local *)ch, call);
     channel__finish(call);
+}
+
+/* An error is that of all calls. The last one has the latest deadline. */
+static enum shoal_err answer_together(const struct channel_group *g, struct errbuf *why)
+{
+    const struct channel_call *last = g->calls[g->len - 1];
+    const struct local *l = (const struct local *)last->channel;
+    struct shard_job jobs[CHANNEL_GROUP_MAX];
+    struct shard *shard = NULL;
+    void *handle = NULL;
+    if (channel__timeout_ms(last) == 0) {
+        return err_set(why, SHOAL_ETIMEOUT, "the deadline has passed");
+    }
+    TRY(l->source.acquire(l->source.arg, l->id, last->request.deadline_ns, &handle, &shard, why));
+    for (size_t i = 0; i < g->len; i++) {
+        struct channel_call *call = g->calls[i];
+        jobs[i] = (struct shard_job){ &call->request, &call->arena, &call->result };
+    }
+    if (l->source.answer_all != NULL) {
+        l->source.answer_all(handle, jobs, g->len);
+    } else {
+        shard_answer_all(shard, jobs, g->len);
+    }
+    if (l->source.note_use != NULL) {
+        l->source.note_use(handle);
+    }
+    l->source.release(l->source.arg, handle);
+    return SHOAL_OK;
+}
+
+void channel_group_answer(struct channel_group *g)
+{
+    struct errbuf why = { 0 };
+    if (g->len == 0) {
+        return;
+    }
+    channel__count_local_reads(1);
+    const enum shoal_err rc = answer_together(g, &why);
+    channel__count_local_reads(-1);
+    for (size_t i = 0; i < g->len; i++) {
+        if (rc != SHOAL_OK) {
+            g->calls[i]->result.rc = rc;
+            g->calls[i]->result.why = why;
+        }
+        channel__finish(g->calls[i]);
+    }
 }
 
 static void local_free(struct channel *ch)

@@ -37,6 +37,10 @@ void channel__prepare_in(struct channel *ch, const struct clock *clock,
                          struct channel_call *call);
 /* Threads that read in shards of this process just now, whoever asks. */
 unsigned channel__local_reads(void);
+void channel__count_local_reads(int change);
+/* Cores without such a thread, and without the caller's. There are none while rounds wait for one
+ * (channel_round.h). */
+unsigned channel__idle_cores(void);
 /* Publishes the result; the call may be gone when this returns. */
 void channel__finish(struct channel_call *call);
 /* As channel_begin, for a call that is made for `by`, whose waiter is woken when either ends. */

@@ -18,6 +18,7 @@ struct replica_read {
     replica_set tried;
     size_t len;
     struct attempt *list[REPLICA_PICK_MAX];
+    struct attempt first; /* Most reads need no other. */
 };
 
 /* --- which one -------------------------------------------------------------------------------- */
@@ -25,6 +26,11 @@ struct replica_read {
 void channel_set_resort(struct channel *ch, struct channel_resort resort)
 {
     ch->resort = resort;
+}
+
+static unsigned kind_of(const struct channel_call *call)
+{
+    return call->together > 1 ? REPLICA_PICK_TOGETHER : call->request.kind;
 }
 
 /* Those that would not answer, or not soon, or not well: others are asked before them. */
@@ -59,13 +65,15 @@ void channel_read__prepare(struct channel_readers *r, struct channel_call *call)
     const replica_set out = left_out(r);
     const size_t leader = atomic_load(&r->leader);
     const uint64_t written = session_seen(r->written, r->shard);
-    if (fresh->latest && leader < r->len && (out >> leader & 1) == 0) {
+    if (call->lead != NULL) {
+        call->way = call->lead->way;
+    } else if (fresh->latest && leader < r->len && (out >> leader & 1) == 0) {
         call->way = leader;
     } else {
         const replica_set asked = asked_anyway(r, call->round);
         mutex_lock(&r->mutex);
         r->pick.own_reads = channel__local_reads();
-        call->way = replica_pick_first(&r->pick, call->request.kind, out, asked,
+        call->way = replica_pick_first(&r->pick, kind_of(call), out, asked,
                                        clock_mono_ns(call->clock));
         mutex_unlock(&r->mutex);
     }
@@ -79,11 +87,10 @@ void channel_read__prepare(struct channel_readers *r, struct channel_call *call)
 static bool ask(struct channel_readers *r, struct channel_call *call, size_t at)
 {
     struct replica_read *q = call->own;
-    struct attempt *a = arena_alloc(&call->arena, sizeof(*a));
+    struct attempt *a = q->len == 0 ? &q->first : arena_alloc(&call->arena, sizeof(*a));
     if (a == NULL) {
         return false;
     }
-    memset(a, 0, sizeof(*a));
     a->at = at;
     a->is_open = true;
     assert(q->len < r->len && (q->tried >> at & 1) == 0);
@@ -99,18 +106,16 @@ static bool ask(struct channel_readers *r, struct channel_call *call, size_t at)
 void channel_read__begin(struct channel_readers *r, struct channel_call *call)
 {
     struct replica_read *q = arena_alloc(&call->arena, sizeof(*q));
-    if (q != NULL) {
-        memset(q, 0, sizeof(*q));
-        call->own = q;
-    }
-    if (q == NULL || !ask(r, call, call->way)) {
-        call->own = NULL;
+    call->own = q;
+    if (q == NULL) {
         call->result.rc = SHOAL_ENOMEM;
         channel__finish(call);
         return;
     }
+    memset(q, 0, offsetof(struct replica_read, first));
+    (void)ask(r, call, call->way); /* The first needs no memory. */
     mutex_lock(&r->mutex);
-    const uint64_t patience_ns = replica_pick_patience(&r->pick, call->request.kind);
+    const uint64_t patience_ns = replica_pick_patience_for(&r->pick, kind_of(call), call->together);
     mutex_unlock(&r->mutex);
     q->late_ns = patience_ns == UINT64_MAX ? UINT64_MAX : call->begun_ns + patience_ns;
     if (call->round != NULL && q->late_ns < call->round->late_ns) {
@@ -128,9 +133,9 @@ static bool ask_next(struct channel_readers *r, struct channel_call *call)
     const replica_set out = left_out(r);
     const uint64_t now_ns = clock_mono_ns(call->clock);
     mutex_lock(&r->mutex);
-    size_t at = replica_pick_next(&r->pick, call->request.kind, q->tried | out, now_ns);
+    size_t at = replica_pick_next(&r->pick, kind_of(call), q->tried | out, now_ns);
     if (at == r->len) {
-        at = replica_pick_next(&r->pick, call->request.kind, q->tried, now_ns);
+        at = replica_pick_next(&r->pick, kind_of(call), q->tried, now_ns);
     }
     mutex_unlock(&r->mutex);
     return at < r->len && ask(r, call, at);
@@ -160,6 +165,13 @@ static bool ask_again(struct channel_readers *r, struct channel_call *call)
     return ask_next(r, call);
 }
 
+/* Returns whether the first of the call's round has asked a second replica. */
+static bool follows_second_call(const struct channel_call *call)
+{
+    const struct replica_read *lead = call->lead != NULL ? call->lead->own : NULL;
+    return lead != NULL && lead->len > 1;
+}
+
 /* Beside the first one, which is late. */
 static void ask_as_well(struct channel_readers *r, struct channel_call *call)
 {
@@ -168,9 +180,10 @@ static void ask_as_well(struct channel_readers *r, struct channel_call *call)
     const uint64_t now_ns = clock_mono_ns(call->clock);
     mutex_lock(&r->mutex);
     replica_pick_late(&r->pick, q->list[0]->at, now_ns - call->begun_ns, now_ns);
-    const size_t at = replica_pick_next(&r->pick, call->request.kind, q->tried | out, now_ns);
-    const bool may = at < r->len && (q->is_overdue ? replica_pick_may_borrow(&r->pick)
-                                                   : replica_pick_may_repeat(&r->pick));
+    const size_t at = replica_pick_next(&r->pick, kind_of(call), q->tried | out, now_ns);
+    const bool may = at < r->len && (follows_second_call(call) ||
+                                     (q->is_overdue ? replica_pick_may_borrow(&r->pick)
+                                                    : replica_pick_may_repeat(&r->pick)));
     mutex_unlock(&r->mutex);
     q->is_overdue = !may && !q->is_overdue;
     q->late_ns = q->is_overdue
@@ -243,7 +256,7 @@ static bool take(struct channel_readers *r, struct channel_call *call, struct at
 {
     const uint64_t now_ns = clock_mono_ns(call->clock);
     struct shard_answer *result = &a->call.result;
-    const uint64_t took_ns = result->took_ns;
+    const uint64_t took_ns = result->took_ns / call->together;
     channel__take(&a->call);
     forget_written(r, call, result);
     const bool failed = may_differ(result->rc);
@@ -252,7 +265,7 @@ static bool take(struct channel_readers *r, struct channel_call *call, struct at
     if (failed) {
         replica_pick_failed(&r->pick, a->at, now_ns);
     } else {
-        replica_pick_answered(&r->pick, a->at, call->request.kind, took_ns, now_ns);
+        replica_pick_answered(&r->pick, a->at, kind_of(call), took_ns, now_ns);
     }
     mutex_unlock(&r->mutex);
     return !failed;
@@ -268,7 +281,9 @@ static void drop_others(struct channel_readers *r, struct channel_call *call, ui
             replica_pick_dropped(&r->pick, q->list[i]->at);
         }
     }
-    replica_pick_learn(&r->pick, call->request.kind, first_ns);
+    if (call->lead == NULL) {
+        replica_pick_learn(&r->pick, kind_of(call), first_ns / call->together);
+    }
     mutex_unlock(&r->mutex);
     for (size_t i = 0; i < q->len; i++) {
         if (q->list[i]->is_open) {

@@ -2,6 +2,10 @@
  * leaves the read to the next, and beside one that is late another is asked. Private to the channel
  * of replicas.
  *
+ * The calls of one round to one shard count as one read. They go to the replica of the first, and
+ * have patience for the work of all. Only the first earns and spends second calls; if it has made
+ * one, each of the others may too.
+ *
  * Threads: as a channel. */
 #ifndef SHOAL_QUERY_CHANNEL_READ_H
 #define SHOAL_QUERY_CHANNEL_READ_H

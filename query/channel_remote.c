@@ -26,9 +26,11 @@ struct remote_channel {
  * an answer, and the transport's callback. The last one frees it. */
 struct ticket {
     struct mutex mutex;
-    struct channel_call *call;   /* NULL: nobody waits any more */
-    struct channel_round *round; /* of the call, or NULL */
+    struct channel_call *call; /* NULL: nobody waits any more */
+    struct round_latch *latch; /* of the call's round, or NULL; the callback's reference */
     unsigned owners;
+    /* This is the call's. Beside the records, its hits would begin a large block of its arena. */
+    struct arena hits;
 };
 
 /* Mutex held, and given back. */
@@ -61,8 +63,7 @@ static bool is_failure(enum shoal_err rc, const struct transport_reply *reply)
            f.status != SHOAL_OK;
 }
 
-static void finish(struct channel_call *call, struct channel_round *round, enum shoal_err rc,
-                   struct transport_reply *reply)
+static void finish(struct channel_call *call, enum shoal_err rc, struct transport_reply *reply)
 {
     call->result.rc = rc;
     call->reply = reply;
@@ -71,23 +72,24 @@ static void finish(struct channel_call *call, struct channel_round *round, enum 
         err_at(&call->result.why, rc, "shard %llu",
                (unsigned long long)((const struct remote_channel *)call->channel)->shard);
     }
-    if (round != NULL) {
-        channel_round_finish(round, call, is_failure(rc, reply));
-    } else {
-        channel__finish(call);
-    }
+    channel__finish(call);
 }
 
 static void on_reply(void *arg, enum shoal_err rc, struct transport_reply *reply)
 {
     struct ticket *t = arg;
+    struct round_latch *latch = t->latch;
+    const bool has_failed = latch != NULL && is_failure(rc, reply);
     mutex_lock(&t->mutex);
     if (t->call != NULL) {
-        finish(t->call, t->round, rc, reply);
+        finish(t->call, rc, reply);
     } else {
         transport_reply_free(reply);
     }
     leave(t);
+    if (latch != NULL) {
+        round_latch_end(latch, has_failed);
+    }
 }
 
 /* *timeout_ms is how long the reply is to be waited for. */
@@ -118,19 +120,17 @@ static enum shoal_err encode_request(const struct remote_channel *r, struct chan
 
 static enum shoal_err send_request(struct remote_channel *r, struct channel_call *call)
 {
-    struct bundler *bundler = call->waiter->round != NULL ? &call->waiter->round->bundler : NULL;
-    struct buf message;
+    struct channel_round *round = call->waiter->round;
+    SCOPED(buf_release) struct buf own = buf_make(WIRE_MESSAGE_MAX);
+    struct buf *message = round != NULL ? &round->message : &own;
     uint32_t timeout_ms = 0;
-    buf_init(&message, WIRE_MESSAGE_MAX);
-    enum shoal_err rc = encode_request(r, call, &message, &timeout_ms);
-    if (rc == SHOAL_OK && bundler != NULL && call->begun_ns >= atomic_load(&r->bundles_from_ns)) {
-        rc = bundler_call(bundler, r->peer.peer, buf_slice(&message), timeout_ms, on_reply,
-                          call->own);
-    } else if (rc == SHOAL_OK) {
-        rc = transport_call(r->peer.peer, buf_slice(&message), timeout_ms, on_reply, call->own);
+    buf_reset(message);
+    TRY(encode_request(r, call, message, &timeout_ms));
+    if (round != NULL && call->begun_ns >= atomic_load(&r->bundles_from_ns)) {
+        return bundler_call(&round->bundler, r->peer.peer, buf_slice(message), timeout_ms, on_reply,
+                            call->own);
     }
-    buf_release(&message);
-    return rc;
+    return transport_call(r->peer.peer, buf_slice(message), timeout_ms, on_reply, call->own);
 }
 
 /* Replaces the reply that has refused the call's bundle, and waits for that. */
@@ -153,15 +153,18 @@ static enum shoal_err send_alone(struct remote_channel *r, struct channel_call *
 
 static void remote_begin(struct channel *ch, struct channel_call *call)
 {
+    struct channel_round *round = call->waiter->round;
     struct ticket *t = mem_alloc(sizeof(*t));
-    if (t == NULL) {
-        finish(call, NULL, SHOAL_ENOMEM, NULL);
+    struct round_latch *latch = t != NULL && round != NULL ? channel_round_add(round, call->clock)
+                                                           : NULL;
+    if (t == NULL || (round != NULL && latch == NULL)) {
+        mem_free(t);
+        finish(call, SHOAL_ENOMEM, NULL);
         return;
     }
-    *t = (struct ticket){ .call = call, .round = call->waiter->round, .owners = 2 };
-    if (t->round != NULL) {
-        channel_round_add(t->round);
-    }
+    *t = (struct ticket){
+        .call = call, .latch = latch, .owners = 2, .hits = arena_make(CHANNEL_ARENA_MAX)
+    };
     mutex_init(&t->mutex);
     call->own = t;
     const enum shoal_err rc = send_request((struct remote_channel *)ch, call);
@@ -174,6 +177,7 @@ static void remote_release(struct channel_call *call)
 {
     struct ticket *t = call->own;
     if (t != NULL) {
+        arena_release(&t->hits);
         mutex_lock(&t->mutex);
         t->call = NULL;
         leave(t);
@@ -226,7 +230,8 @@ static enum shoal_err complete(struct channel_call *call, struct shard_answer *a
     const bool with_vectors = shard_request_what(&call->request)->spaces != 0;
     const size_t len = a->records == NULL ? 0 : a->len;
     const size_t hits_len = call->request.kind == SHARD_SEARCH ? len : 0;
-    struct shard_hit *hits = arena_array(&call->arena, hits_len, sizeof(*hits));
+    struct ticket *t = call->own;
+    struct shard_hit *hits = arena_array(&t->hits, hits_len, sizeof(*hits));
     if (hits == NULL) {
         return SHOAL_ENOMEM;
     }

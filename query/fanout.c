@@ -8,12 +8,16 @@
  *                                share, and one sync serves those that wait together.
  *     maintenance                none: it takes minutes, and leaves the other cores to requests.
  *
+ * A thread's part is one shard with its searches of all fan-outs. These are divided only where
+ * there are more threads than shards, and never if they share a scan.
+ *
  * A helper that comes late finds nothing left to do (base/pool_each.h), so none is waited for. */
 #include "query/fanout.h"
 
 #include "base/memory_budget.h"
 #include "base/pool_each.h"
 #include "base/thread.h"
+#include "query/channel_local.h"
 #include "query/channel_ops.h"
 #include "query/channel_round.h"
 #include "query/own.h"
@@ -25,6 +29,7 @@
 #include <stdatomic.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/param.h>
 
 /* Of the time that is left so much is kept back for later steps, at most. */
 #define LATER_NS_MAX UINT64_C(500000000)
@@ -133,50 +138,86 @@ static void count_work(struct fanout *f, size_t shard)
     atomic_fetch_add_explicit(&f->ctx->stats->work, work, memory_order_relaxed);
 }
 
-/* Part i of several fan-outs: each has one for every shard of the collection. */
-static bool run_part(void *arg, size_t i, unsigned worker)
+/* What the shards of this process do for fan-outs that run together. */
+struct local_work {
+    struct fanout *const *list;
+    size_t len;
+    size_t calls, shards; /* that are asked here */
+    uint64_t us;          /* that all calls are expected to take */
+    enum shard_request_kind kind;
+    bool shares_scan;
+    size_t step;   /* so many fan-outs make one part with one shard */
+    size_t slices; /* parts of each shard */
+};
+
+static struct local_work survey(struct fanout *const *list, size_t len)
 {
-    struct fanout *const *list = arg;
-    struct fanout *f = list[i / list[0]->len];
-    const size_t shard = i % list[0]->len;
-    (void)worker;
-    if (is_asked_here(f, shard)) {
-        channel_start(&f->calls[shard]);
+    struct local_work w = { .list = list, .len = len };
+    for (size_t s = 0; s < list[0]->len; s++) {
+        const size_t before = w.calls;
+        for (size_t i = 0; i < len; i++) {
+            if (is_asked_here(list[i], s)) {
+                const struct shard_request *q = list[i]->requests[s];
+                w.kind = q->kind;
+                w.us += channel__expected_us(channel_of(list[i], s), q->kind);
+                w.shares_scan |= q->kind == SHARD_SEARCH && q->search.shared_scan != NULL;
+                w.calls++;
+            }
+        }
+        w.shards += w.calls > before;
     }
+    return w;
+}
+
+static unsigned count_helpers(const struct local_work *w)
+{
+    if (w->calls < 2 || w->kind == SHARD_OPTIMIZE || w->kind == SHARD_VERIFY) {
+        return 0;
+    }
+    if (w->kind == SHARD_WRITE) {
+        return (unsigned)w->calls - 1;
+    }
+    const uint64_t worth = MIN(w->us / HELP_US, (w->shares_scan ? w->shards : w->calls) - 1);
+    const unsigned idle = worth > 0 ? channel__idle_cores() : 0;
+    return worth < idle ? (unsigned)worth : idle;
+}
+
+static bool run_part(void *arg, size_t part, unsigned worker)
+{
+    const struct local_work *w = arg;
+    const size_t shard = part / w->slices;
+    const size_t first = part % w->slices * w->step;
+    struct channel_call *calls[CHANNEL_GROUP_MAX];
+    struct channel_group group;
+    uint32_t len = 0;
+    (void)worker;
+    for (size_t i = first; i < MIN(first + w->step, w->len); i++) {
+        if (is_asked_here(w->list[i], shard)) {
+            calls[len++] = &w->list[i]->calls[shard];
+        }
+    }
+    const bool is_group = len > 1 && w->kind == SHARD_SEARCH;
+    group.len = 0;
+    for (size_t i = 0; i < len; i++) {
+        calls[i]->group = is_group ? &group : NULL;
+        calls[i]->together = is_group ? len : 1;
+        channel_start(calls[i]);
+        calls[i]->group = NULL;
+    }
+    channel_group_answer(&group);
     return true;
 }
 
-/* Without the caller's. */
-static unsigned idle_cores(void)
+static void run_local(struct fanout *const *list, size_t len, struct pool *pool)
 {
-    const unsigned taken = 1 + channel__local_reads();
-    const unsigned cores = thread_cores();
-    return cores > taken ? cores - taken : 0;
-}
-
-static unsigned count_helpers(struct fanout *const *list, size_t len)
-{
-    enum shard_request_kind kind = SHARD_SEARCH; /* of all parts */
-    uint64_t us = 0;
-    size_t parts = 0;
-    for (size_t i = 0; i < len * list[0]->len; i++) {
-        const struct fanout *f = list[i / list[0]->len];
-        const size_t shard = i % list[0]->len;
-        if (is_asked_here(f, shard)) {
-            kind = f->requests[shard]->kind;
-            us += channel__expected_us(channel_of(f, shard), kind);
-            parts++;
-        }
+    struct local_work w = survey(list, len);
+    if (w.calls == 0) {
+        return;
     }
-    if (parts < 2 || kind == SHARD_OPTIMIZE || kind == SHARD_VERIFY) {
-        return 0;
-    }
-    if (kind == SHARD_WRITE) {
-        return (unsigned)parts - 1;
-    }
-    const uint64_t worth = us / HELP_US < parts - 1 ? us / HELP_US : parts - 1;
-    const unsigned idle = worth > 0 ? idle_cores() : 0;
-    return worth < idle ? (unsigned)worth : idle;
+    const unsigned helpers = pool != NULL ? count_helpers(&w) : 0;
+    w.step = MIN(howmany(len, howmany(helpers + 1, w.shards)), CHANNEL_GROUP_MAX);
+    w.slices = howmany(len, w.step);
+    pool_each(pool, helpers, w.slices * list[0]->len, run_part, &w);
 }
 
 /* A reply cannot wait once it has come. After a refusal the request fails by itself. */
@@ -194,20 +235,29 @@ static void reserve_reply(struct fanout *f, const struct shard_request *q)
     }
 }
 
-/* Those that work elsewhere begin first. A read that is repeated at another replica goes alone. */
-static void start_remote(struct fanout *f, struct channel_round *round)
+/* Prepares all calls to one shard. Those that work elsewhere begin now. A read that is repeated at
+ * another replica goes alone. */
+static void start_remote(struct fanout *const *list, size_t len, size_t shard,
+                         struct channel_round *round)
 {
-    memory_give(f->reserved_bytes); /* of the run before */
-    f->reserved_bytes = 0;
-    for (size_t s = 0; s < f->len; s++) {
-        if (f->requests[s] != NULL) {
-            prepare(f, s, round);
-            if (f->calls[s].is_remote) {
-                reserve_reply(f, f->requests[s]);
-                channel_start(&f->calls[s]);
-            }
-            f->calls[s].round = NULL;
+    round->lead = NULL;
+    round->together = 0;
+    for (size_t i = 0; i < len; i++) {
+        round->together += list[i]->requests[shard] != NULL;
+    }
+    for (size_t i = 0; i < len; i++) {
+        struct fanout *f = list[i];
+        struct channel_call *call = &f->calls[shard];
+        if (f->requests[shard] == NULL) {
+            continue;
         }
+        prepare(f, shard, round);
+        if (call->is_remote) {
+            reserve_reply(f, f->requests[shard]);
+            channel_start(call);
+        }
+        call->round = NULL;
+        round->lead = round->lead == NULL && call->refused == SHOAL_OK ? call : round->lead;
     }
 }
 
@@ -222,20 +272,24 @@ static void finish(struct fanout *f)
     }
 }
 
-void fanouts_run(struct fanout *const *list, size_t len)
+void fanouts_run(struct fanout *const *list, size_t len, struct pool *helpers)
 {
+    if (len == 0) {
+        return;
+    }
     SCOPED(channel_round_release) struct channel_round round;
     channel_round_init(&round);
     for (size_t i = 0; i < len; i++) {
         assert(list[i]->collection == list[0]->collection);
-        start_remote(list[i], len * list[i]->len > 1 ? &round : NULL);
+        memory_give(list[i]->reserved_bytes); /* of the run before */
+        list[i]->reserved_bytes = 0;
     }
-    bundler_flush(&round.bundler);
-    if (len > 0) {
-        pool_each(list[0]->collection->helpers, count_helpers(list, len), len * list[0]->len,
-                  run_part, (void *)list);
-        channel_round_wait(&round, list[0]->ctx->clock);
+    for (size_t shard = 0; shard < list[0]->len; shard++) {
+        start_remote(list, len, shard, &round);
     }
+    channel_round_send(&round);
+    run_local(list, len, helpers);
+    channel_round_wait(&round);
     for (size_t i = 0; i < len; i++) {
         finish(list[i]);
     }
@@ -243,7 +297,7 @@ void fanouts_run(struct fanout *const *list, size_t len)
 
 void fanout_run(struct fanout *f)
 {
-    fanouts_run(&f, 1);
+    fanouts_run(&f, 1, f->collection->helpers);
 }
 
 enum shoal_err fanout_ask_all(struct fanout *f, const struct collection *c,

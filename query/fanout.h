@@ -8,7 +8,8 @@
  * Remote shards are begun first, their reads by one message for each node (wire/bundle.h), and work
  * while this process searches its own. Those are searched side by side when there are cores for it,
  * and one after the other on the caller's thread when there are none, or when they are done before
- * another thread would have come (fanout.c). */
+ * another thread would have come (fanout.c). A shard gets the searches of several fan-outs at
+ * once. */
 #ifndef SHOAL_QUERY_FANOUT_H
 #define SHOAL_QUERY_FANOUT_H
 
@@ -33,8 +34,9 @@ void fanout_run(struct fanout *f);
 /* Initialises it, and runs one request on all shards. SHOAL_ENOMEM. */
 enum shoal_err fanout_ask_all(struct fanout *f, const struct collection *c,
                               const struct query_context *ctx, const struct shard_request *request);
-/* Several at the same time, of one collection. */
-void fanouts_run(struct fanout *const *list, size_t len);
+/* Several at the same time, of one collection and one kind of request. `helpers` takes the place of
+ * the collection's, and may be NULL. */
+void fanouts_run(struct fanout *const *list, size_t len, struct pool *helpers);
 /* A zeroed one is fine. */
 void fanout_release(struct fanout *f);
 SCOPE_VALUE(struct fanout, fanout_release);

@@ -54,9 +54,9 @@ enum shoal_err query__split(const struct collection *c, const struct query_conte
     return SHOAL_OK;
 }
 
-static enum shoal_err run_fetch(struct fanout *f, const struct query_context *ctx,
-                                const struct query_split *split, const struct shard_fetch *what,
-                                uint64_t deadline_ns)
+static enum shoal_err make_requests(struct fanout *f, const struct query_context *ctx,
+                                    const struct query_split *split, const struct shard_fetch *what,
+                                    uint64_t deadline_ns)
 {
     struct shard_request *list = arena_array(ctx->arena, f->len, sizeof(*list));
     if (list == NULL) {
@@ -76,7 +76,6 @@ static enum shoal_err run_fetch(struct fanout *f, const struct query_context *ct
         };
         f->requests[s] = &list[s];
     }
-    fanout_run(f);
     return SHOAL_OK;
 }
 
@@ -108,41 +107,56 @@ static enum shoal_err place_records(const struct collection *c, const struct que
     return SHOAL_OK;
 }
 
-static enum shoal_err fetch_once(const struct collection *c, const struct query_context *ctx,
-                                 const struct query_points *points, const struct shard_fetch *what,
-                                 struct query_coverage *coverage, struct query_records *out,
-                                 struct errbuf *why)
+static enum shoal_err begin_fetch(struct query_fetching *f, const struct collection *c,
+                                  const struct query_context *ctx,
+                                  const struct query_points *points, const struct shard_fetch *what,
+                                  const struct query_coverage *coverage)
 {
+    f->points = *points;
+    f->what = *what;
+    TRY(fanout_init(&f->fanout, c, ctx));
+    TRY(query__split(c, ctx, points, &f->split));
+    return make_requests(&f->fanout, ctx, &f->split, what,
+                         coverage == NULL ? ctx->deadline_ns : fanout_deadline(c, ctx));
+}
+
+static enum shoal_err take_records(const struct query_fetching *f, struct query_coverage *coverage,
+                                   struct query_records *out, struct errbuf *why)
+{
+    const struct query_context *ctx = f->fanout.ctx;
+    struct shard_record *by_place = arena_array(ctx->arena, f->points.len, sizeof(*by_place));
     *out = (struct query_records){ 0 };
-    SCOPED(fanout_release) struct fanout f = { 0 };
-    struct query_split split;
-    struct shard_record *by_place = arena_array(ctx->arena, points->len, sizeof(*by_place));
-    if (by_place == NULL || fanout_init(&f, c, ctx) != SHOAL_OK ||
-        query__split(c, ctx, points, &split) != SHOAL_OK) {
-        return SHOAL_ENOMEM;
+    TRY_ALLOC(by_place);
+    TRY(fanout_judge(&f->fanout, coverage, why));
+    for (size_t s = 0; s < f->fanout.len; s++) {
+        TRY(place_records(f->fanout.collection, ctx, &f->fanout.calls[s].result, &f->split, s,
+                          by_place));
     }
-    const uint64_t deadline_ns = coverage == NULL ? ctx->deadline_ns : fanout_deadline(c, ctx);
-    enum shoal_err rc = run_fetch(&f, ctx, &split, what, deadline_ns);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    rc = fanout_judge(&f, coverage, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    for (size_t s = 0; s < f.len; s++) {
-        rc = place_records(c, ctx, &f.calls[s].result, &split, s, by_place);
-        if (rc != SHOAL_OK) {
-            return rc;
-        }
-    }
-    for (size_t i = 0; i < points->len; i++) {
+    for (size_t i = 0; i < f->points.len; i++) {
         if (by_place[i].found) {
             by_place[out->len++] = by_place[i];
         }
     }
     out->records = by_place;
     return SHOAL_OK;
+}
+
+static void fetching_release(struct query_fetching *f)
+{
+    fanout_release(&f->fanout);
+}
+SCOPE_VALUE(struct query_fetching, fetching_release);
+
+static enum shoal_err fetch_once(const struct collection *c, const struct query_context *ctx,
+                                 const struct query_points *points, const struct shard_fetch *what,
+                                 struct query_coverage *coverage, struct query_records *out,
+                                 struct errbuf *why)
+{
+    SCOPED(fetching_release) struct query_fetching f = { .points.len = 0 };
+    *out = (struct query_records){ 0 };
+    TRY(begin_fetch(&f, c, ctx, points, what, coverage));
+    fanout_run(&f.fanout);
+    return take_records(&f, coverage, out, why);
 }
 
 static enum shoal_err copy_vectors(const struct query_context *ctx, const struct vectors *from,
@@ -254,19 +268,38 @@ static enum shoal_err fetch_changed(const struct collection *c, const struct que
     return SHOAL_OK;
 }
 
+enum shoal_err query__fetch_begin(struct query_fetching *f, const struct collection *c,
+                                  const struct query_context *ctx,
+                                  const struct query_points *points, const struct shard_fetch *what,
+                                  const struct query_coverage *coverage)
+{
+    assert(what->filter == NULL || points->versions != NULL);
+    struct shard_fetch first = *what;
+    first.filter = NULL;
+    TRY(begin_fetch(f, c, ctx, points, &first, coverage));
+    f->what.filter = what->filter;
+    return SHOAL_OK;
+}
+
+enum shoal_err query__fetch_take(const struct query_fetching *f, struct query_coverage *coverage,
+                                 struct query_records *out, struct errbuf *why)
+{
+    TRY(take_records(f, coverage, out, why));
+    return f->what.filter == NULL ? SHOAL_OK
+                                  : fetch_changed(f->fanout.collection, f->fanout.ctx, &f->points,
+                                                  &f->what, coverage, out, why);
+}
+
 enum shoal_err query__fetch_partial(const struct collection *c, const struct query_context *ctx,
                                     const struct query_points *points,
                                     const struct shard_fetch *what, struct query_coverage *coverage,
                                     struct query_records *out, struct errbuf *why)
 {
-    assert(what->filter == NULL || points->versions != NULL);
-    struct shard_fetch first = *what;
-    first.filter = NULL;
-    enum shoal_err rc = fetch_once(c, ctx, points, &first, coverage, out, why);
-    if (rc != SHOAL_OK || what->filter == NULL) {
-        return rc;
-    }
-    return fetch_changed(c, ctx, points, what, coverage, out, why);
+    SCOPED(fetching_release) struct query_fetching f = { .points.len = 0 };
+    *out = (struct query_records){ 0 };
+    TRY(query__fetch_begin(&f, c, ctx, points, what, coverage));
+    fanout_run(&f.fanout);
+    return query__fetch_take(&f, coverage, out, why);
 }
 
 enum shoal_err query__drop_repeats(const struct query_context *ctx, struct point_id *ids,

@@ -2,6 +2,7 @@
 #ifndef SHOAL_QUERY_QUERY_READ_H
 #define SHOAL_QUERY_QUERY_READ_H
 
+#include "query/fanout.h"
 #include "query/query.h"
 
 /* Copies a shard's record with its payload and vectors into ctx->arena. SHOAL_ENOMEM. */
@@ -49,6 +50,22 @@ enum shoal_err query__fetch_partial(const struct collection *c, const struct que
                                     const struct query_points *points,
                                     const struct shard_fetch *what, struct query_coverage *coverage,
                                     struct query_records *out, struct errbuf *why);
+
+/* The same in steps, so that several fetches can be one round: begin, run the fan-out, take, and
+ * release the fan-out whatever happened. A zeroed one may be released. */
+struct query_fetching {
+    struct fanout fanout;
+    struct query_points points;
+    struct shard_fetch what;
+    struct query_split split;
+};
+/* SHOAL_ENOMEM. */
+enum shoal_err query__fetch_begin(struct query_fetching *f, const struct collection *c,
+                                  const struct query_context *ctx,
+                                  const struct query_points *points, const struct shard_fetch *what,
+                                  const struct query_coverage *coverage);
+enum shoal_err query__fetch_take(const struct query_fetching *f, struct query_coverage *coverage,
+                                 struct query_records *out, struct errbuf *why);
 
 /* Leaves out every id that came before; places[i] (NULL: not wanted) is where the i-th that is left
  * stood. SHOAL_ENOMEM. */

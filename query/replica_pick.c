@@ -37,8 +37,7 @@ static unsigned halves(const struct replica_record *r, uint64_t now_ns)
     return idle_ns / HALF_NS < 63 ? (unsigned)(idle_ns / HALF_NS) : 63;
 }
 
-static uint64_t expected_ns(const struct replica_pick *p, size_t i, enum shard_request_kind kind,
-                            uint64_t now_ns)
+static uint64_t expected_ns(const struct replica_pick *p, size_t i, unsigned kind, uint64_t now_ns)
 {
     const struct replica_record *r = &p->list[i];
     const unsigned by = halves(r, now_ns);
@@ -74,8 +73,8 @@ static size_t draw_preferring(struct replica_pick *p, replica_set left_out, repl
     return draw(p, (asked & ~left_out) != 0 ? left_out | ~asked : left_out);
 }
 
-size_t replica_pick_first(struct replica_pick *p, enum shard_request_kind kind,
-                          replica_set left_out, replica_set asked, uint64_t now_ns)
+size_t replica_pick_first(struct replica_pick *p, unsigned kind, replica_set left_out,
+                          replica_set asked, uint64_t now_ns)
 {
     const bool has_own = p->own < p->len && !has(left_out, p->own);
     const size_t a = has_own ? p->own : draw_preferring(p, left_out, asked);
@@ -96,8 +95,8 @@ size_t replica_pick_first(struct replica_pick *p, enum shard_request_kind kind,
     return b_ns < (costs_a_message ? a_ns / MESSAGE_FACTOR : a_ns) ? b : a;
 }
 
-size_t replica_pick_next(const struct replica_pick *p, enum shard_request_kind kind,
-                         replica_set left_out, uint64_t now_ns)
+size_t replica_pick_next(const struct replica_pick *p, unsigned kind, replica_set left_out,
+                         uint64_t now_ns)
 {
     size_t best = p->len;
     for (size_t i = 0; i < p->len; i++) {
@@ -109,13 +108,18 @@ size_t replica_pick_next(const struct replica_pick *p, enum shard_request_kind k
     return best;
 }
 
-uint64_t replica_pick_patience(const struct replica_pick *p, enum shard_request_kind kind)
+uint64_t replica_pick_patience_for(const struct replica_pick *p, unsigned kind, uint32_t reads)
 {
-    const uint64_t late_ns = p->late_ns[kind];
+    const uint64_t late_ns = p->late_ns[kind] * reads;
     if (late_ns == 0) {
         return UINT64_MAX;
     }
     return late_ns > PATIENCE_LEAST_NS ? late_ns : PATIENCE_LEAST_NS;
+}
+
+uint64_t replica_pick_patience(const struct replica_pick *p, unsigned kind)
+{
+    return replica_pick_patience_for(p, kind, 1);
 }
 
 bool replica_pick_may_repeat(struct replica_pick *p)
@@ -142,7 +146,7 @@ static struct replica_record *hear(struct replica_pick *p, size_t i, uint64_t no
 {
     struct replica_record *r = &p->list[i];
     const unsigned by = halves(r, now_ns);
-    for (size_t kind = 0; kind < SHARD_REQUEST_KINDS && by > 0; kind++) {
+    for (size_t kind = 0; kind < REPLICA_PICK_KINDS && by > 0; kind++) {
         r->took_ns[kind] = r->took_ns[kind] == 0 ? 0 : (r->took_ns[kind] >> by) + 1;
     }
     r->bad_ns >>= by;
@@ -162,8 +166,8 @@ static void end(struct replica_pick *p, size_t i)
     p->list[i].under_way--;
 }
 
-void replica_pick_answered(struct replica_pick *p, size_t i, enum shard_request_kind kind,
-                           uint64_t took_ns, uint64_t now_ns)
+void replica_pick_answered(struct replica_pick *p, size_t i, unsigned kind, uint64_t took_ns,
+                           uint64_t now_ns)
 {
     struct replica_record *r = hear(p, i, now_ns);
     const uint64_t was_ns = r->took_ns[kind] == 0 ? took_ns : r->took_ns[kind];
@@ -190,7 +194,7 @@ void replica_pick_late(struct replica_pick *p, size_t i, uint64_t waited_ns, uin
     r->bad_ns = r->bad_ns > waited_ns ? r->bad_ns : waited_ns;
 }
 
-void replica_pick_learn(struct replica_pick *p, enum shard_request_kind kind, uint64_t first_ns)
+void replica_pick_learn(struct replica_pick *p, unsigned kind, uint64_t first_ns)
 {
     uint64_t *late_ns = &p->late_ns[kind];
     const uint64_t step_ns = *late_ns / STEP_PART + 1;

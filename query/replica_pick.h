@@ -27,6 +27,10 @@
 #include <stdint.h>
 
 #define REPLICA_PICK_MAX 8
+/* Times are kept for each `kind` of read: an enum shard_request_kind, or one of several reads that
+ * a shard answers together, which is given its share of their time. */
+#define REPLICA_PICK_TOGETHER SHARD_REQUEST_KINDS
+#define REPLICA_PICK_KINDS (REPLICA_PICK_TOGETHER + 1)
 /* Second calls: one for so many first ones, and so many at once that were saved up. */
 #define REPLICA_PICK_CALLS 20u
 #define REPLICA_PICK_SAVED_MAX 10u
@@ -35,9 +39,9 @@
 #define REPLICA_PICK_OVERDUE 10u
 
 struct replica_record {
-    uint64_t took_ns[SHARD_REQUEST_KINDS]; /* smoothed; 0: nothing was asked yet */
-    uint64_t bad_ns;                       /* more, since it failed or was late */
-    uint64_t heard_ns;                     /* when that changed last */
+    uint64_t took_ns[REPLICA_PICK_KINDS]; /* smoothed; 0: nothing was asked yet */
+    uint64_t bad_ns;                      /* more, since it failed or was late */
+    uint64_t heard_ns;                    /* when that changed last */
     uint32_t under_way;
 };
 
@@ -47,9 +51,9 @@ struct replica_pick {
     unsigned cores;
     unsigned own_reads; /* set by the caller: under way in all shards of this process */
     struct rand_seeded draws;
-    uint32_t saved;                        /* first calls that no second one was made for */
-    uint32_t owed;                         /* first calls that are still to come for second ones */
-    uint64_t late_ns[SHARD_REQUEST_KINDS]; /* 95 of 100 answers come earlier; 0: not known */
+    uint32_t saved;                       /* first calls that no second one was made for */
+    uint32_t owed;                        /* first calls that are still to come for second ones */
+    uint64_t late_ns[REPLICA_PICK_KINDS]; /* 95 of 100 answers come earlier; 0: not known */
     struct replica_record list[REPLICA_PICK_MAX];
 };
 
@@ -62,13 +66,15 @@ void replica_pick_init(struct replica_pick *p, size_t len, size_t own, unsigned 
 
 /* The one to ask first; those that are left out only if there are no others. `asked` are
  * those whose nodes get a message anyway. */
-size_t replica_pick_first(struct replica_pick *p, enum shard_request_kind kind,
-                          replica_set left_out, replica_set asked, uint64_t now_ns);
+size_t replica_pick_first(struct replica_pick *p, unsigned kind, replica_set left_out,
+                          replica_set asked, uint64_t now_ns);
 /* The best of the rest. p->len: all are left out. */
-size_t replica_pick_next(const struct replica_pick *p, enum shard_request_kind kind,
-                         replica_set left_out, uint64_t now_ns);
+size_t replica_pick_next(const struct replica_pick *p, unsigned kind, replica_set left_out,
+                         uint64_t now_ns);
 /* How long the first one has until another is asked as well. UINT64_MAX: nobody knows yet. */
-uint64_t replica_pick_patience(const struct replica_pick *p, enum shard_request_kind kind);
+uint64_t replica_pick_patience(const struct replica_pick *p, unsigned kind);
+/* The same for so many reads that are answered together. */
+uint64_t replica_pick_patience_for(const struct replica_pick *p, unsigned kind, uint32_t reads);
 /* Whether a second call may be made now, which counts from here on. */
 bool replica_pick_may_repeat(struct replica_pick *p);
 /* The same for a read that is overdue. */
@@ -76,13 +82,13 @@ bool replica_pick_may_borrow(struct replica_pick *p);
 
 /* A call to a replica begins, and ends in one of three ways. */
 void replica_pick_begin(struct replica_pick *p, size_t i);
-void replica_pick_answered(struct replica_pick *p, size_t i, enum shard_request_kind kind,
-                           uint64_t took_ns, uint64_t now_ns);
+void replica_pick_answered(struct replica_pick *p, size_t i, unsigned kind, uint64_t took_ns,
+                           uint64_t now_ns);
 void replica_pick_failed(struct replica_pick *p, size_t i, uint64_t now_ns);
 void replica_pick_dropped(struct replica_pick *p, size_t i);
 /* It is under way for so long, and others are asked meanwhile. */
 void replica_pick_late(struct replica_pick *p, size_t i, uint64_t waited_ns, uint64_t now_ns);
 /* A read has ended: how long the replica that was asked first took, or until it was dropped. */
-void replica_pick_learn(struct replica_pick *p, enum shard_request_kind kind, uint64_t first_ns);
+void replica_pick_learn(struct replica_pick *p, unsigned kind, uint64_t first_ns);
 
 #endif

@@ -9,19 +9,13 @@
  *
  * What a prefetch finds is merged over all shards before it is used, so that an answer does not
  * depend on how many there are. Points that were asked with are left out here and not by a filter,
- * which would cost the shards a bitmap: a leaf asks for as many more.
- *
- * A write that takes points away between two steps may have shown others in their place, as the
- * commit of a document does. The plan is then run again, or the answer would have neither. */
+ * which would cost the shards a bitmap: a leaf asks for as many more. */
 #include "query/plan/plan_run.h"
 
 #include "query/query_read.h"
 
 #include <assert.h>
 #include <inttypes.h>
-
-/* After so many runs, the points that are left are the answer. */
-#define RUNS_MAX 4U
 
 /* --- layout ----------------------------------------------------------------------------------- */
 
@@ -198,24 +192,28 @@ static enum shoal_err check_node(struct plan_run *run, struct plan_step *step)
 
 /* --- the root's records ----------------------------------------------------------------------- */
 
-/* A winner that is gone by now is left out. In a partial result, so is one whose shard fails. */
-static enum shoal_err fetch_records(struct plan_run *run, struct query_answer *out)
+static enum shoal_err ask_for_records(struct plan_run *run, const struct query_answer *out)
 {
-    struct query_records records;
     struct query_points points;
-    if (query__points_room(run->ctx, out->len, &points) != SHOAL_OK) {
-        return SHOAL_ENOMEM;
-    }
+    TRY(query__points_room(run->ctx, out->len, &points));
     for (size_t i = 0; i < out->len; i++) {
         query__points_add(&points, &out->hits[i].id, out->hits[i].version, out->hits[i].shard);
     }
     struct shard_fetch what = run->plan->what;
     what.filter = run->filter;
-    enum shoal_err rc = query__fetch_partial(run->collection, run->ctx, &points, &what,
-                                             &run->coverage, &records, run->why);
-    if (rc != SHOAL_OK) {
-        return rc;
+    return query__fetch_begin(&run->winners, run->collection, run->ctx, &points, &what,
+                              &run->coverage);
+}
+
+/* A winner that is gone by now is left out. In a partial result, so is one whose shard fails. */
+enum shoal_err plan__take_winners(struct plan_run *run, struct query_answer *out)
+{
+    struct query_records records;
+    if (run->winners.fanout.collection == NULL) {
+        return SHOAL_OK;
     }
+    TRY(query__fetch_take(&run->winners, &run->coverage, &records, run->why));
+    out->fetch_ns = clock_mono_ns(run->ctx->clock) - run->begun_ns - out->search_ns - out->merge_ns;
     size_t kept = 0;
     size_t at = 0; /* both lists are in the same order; records may lack some */
     for (size_t i = 0; i < out->len && at < records.len; i++) {
@@ -258,7 +256,7 @@ static enum shoal_err answer_with(struct plan_run *run, struct query_answer *out
         }
     }
     const bool missing = plan__wants_records(&run->plan->what) && root->records == NULL;
-    return missing && out->len > 0 ? fetch_records(run, out) : SHOAL_OK;
+    return missing && out->len > 0 ? ask_for_records(run, out) : SHOAL_OK;
 }
 
 /* What the shards did for the first ask of all. */
@@ -311,59 +309,33 @@ static enum shoal_err check_and_lay_out(struct plan_run *run)
     return plan__filter_of_answer(run->ctx, &run->plan->root, &run->filter);
 }
 
-static enum shoal_err run_once(const struct collection *c, const struct query_context *ctx,
-                               const struct query_plan *plan, struct query_answer *out,
-                               bool *is_outdated, struct errbuf *why)
+enum shoal_err plan__begin(struct plan_run *run)
 {
-    struct plan_run run = { .collection = c, .ctx = ctx, .plan = plan, .why = why };
-    *out = (struct query_answer){ 0 };
-    enum shoal_err rc = check_and_lay_out(&run);
-    if (rc != SHOAL_OK) {
-        goto done;
-    }
-    const uint64_t start_ns = clock_mono_ns(ctx->clock);
-    rc = plan__resolve(&run);
-    if (rc != SHOAL_OK) {
-        goto done;
-    }
-    rc = plan__run_leaves(&run);
-    if (rc != SHOAL_OK) {
-        goto done;
-    }
-    const uint64_t found_ns = clock_mono_ns(ctx->clock);
-    rc = plan__run_inner(&run);
-    if (rc != SHOAL_OK) {
-        goto done;
-    }
-    const uint64_t merged_ns = clock_mono_ns(ctx->clock);
-    rc = fill_trace(&run, out);
-    if (rc == SHOAL_OK && plan->with_prefetches && plan->report != NULL) {
-        rc = plan__report_prefetches(&run, plan->report);
-    }
-    if (rc != SHOAL_OK) {
-        goto done;
-    }
-    rc = answer_with(&run, out);
-    out->search_ns = found_ns - start_ns;
-    out->merge_ns = merged_ns - found_ns;
-    out->fetch_ns = clock_mono_ns(ctx->clock) - merged_ns;
-done:
-    for (size_t i = 0; i < run.steps_len; i++) {
-        fanout_release(&run.steps[i].ask.fanout);
-    }
-    out->coverage = coverage_of(c, ctx->partial);
-    assert(rc != SHOAL_OK || out->len <= plan->root.limit);
-    *is_outdated = run.has_lost && !coverage_is_partial(&out->coverage);
-    return rc;
+    TRY(check_and_lay_out(run));
+    run->begun_ns = clock_mono_ns(run->ctx->clock);
+    TRY(plan__resolve(run));
+    return plan__begin_leaves(run);
 }
 
-enum shoal_err query_run(const struct collection *c, const struct query_context *ctx,
-                         const struct query_plan *plan, struct query_answer *out,
-                         struct errbuf *why)
+enum shoal_err plan__rank(struct plan_run *run, struct query_answer *out)
 {
-    bool is_outdated = true;
-    for (unsigned i = 0; is_outdated && i < RUNS_MAX; i++) {
-        TRY(run_once(c, ctx, plan, out, &is_outdated, why));
+    const struct query_plan *plan = run->plan;
+    TRY(plan__take_leaves(run));
+    const uint64_t found_ns = clock_mono_ns(run->ctx->clock);
+    TRY(plan__run_inner(run));
+    out->search_ns = found_ns - run->begun_ns;
+    out->merge_ns = clock_mono_ns(run->ctx->clock) - found_ns;
+    TRY(fill_trace(run, out));
+    if (plan->with_prefetches && plan->report != NULL) {
+        TRY(plan__report_prefetches(run, plan->report));
     }
-    return SHOAL_OK;
+    return answer_with(run, out);
+}
+
+void plan__release(struct plan_run *run)
+{
+    for (size_t i = 0; i < run->steps_len; i++) {
+        fanout_release(&run->steps[i].ask.fanout);
+    }
+    fanout_release(&run->winners.fanout);
 }

@@ -1,6 +1,7 @@
 /* What the files that run a plan share. Private to query/.
  *
- *     plan_run.c      the whole query: layout, checks, the winners' records
+ *     plan_round.c    the phases of several queries, side by side
+ *     plan_run.c      each phase of one: layout, checks, the winners' records
  *     plan_steps.c    leaves and inner nodes
  *     plan_filter.c   the filters of several nodes as one
  *     plan_resolve.c  what the inputs stand for: vectors of stored points
@@ -13,6 +14,7 @@
 
 #include "query/ask.h"
 #include "query/plan/plan.h"
+#include "query/query_read.h"
 
 /* A node with what its run needs and what came of it. */
 struct plan_step {
@@ -47,8 +49,23 @@ struct plan_run {
     struct query_coverage coverage;
     bool few;      /* at most SEARCH_K_MAX points match the filter, so any limit is allowed */
     bool has_lost; /* A point has gone between two steps. */
+    struct query_fetching winners; /* whose records did not come along; zeroed: none */
+    uint64_t begun_ns;
     struct errbuf *why;
 };
+
+/* The phases of a run. After the first the fan-outs of the leaves that are not done are to be run,
+ * and after the second that of the winners, if it has a collection. The release comes whatever
+ * happened. */
+SHOAL_MUST_CHECK enum shoal_err plan__begin(struct plan_run *run);
+SHOAL_MUST_CHECK enum shoal_err plan__rank(struct plan_run *run, struct query_answer *out);
+SHOAL_MUST_CHECK enum shoal_err plan__take_winners(struct plan_run *run, struct query_answer *out);
+void plan__release(struct plan_run *run);
+
+static inline bool plan__is_open_leaf(const struct plan_step *step)
+{
+    return step->node->prefetch_len == 0 && !step->done;
+}
 
 /* What a leaf's points must match: its filter, and those of all nodes above it. SHOAL_ENOMEM. */
 SHOAL_MUST_CHECK enum shoal_err plan__filter_of_leaf(const struct plan_run *run,
@@ -70,7 +87,8 @@ SHOAL_MUST_CHECK enum shoal_err plan__make_scorer(const struct plan_run *run,
                                                   struct plan_step *step,
                                                   const float *const *vectors,
                                                   const uint32_t *lens);
-SHOAL_MUST_CHECK enum shoal_err plan__run_leaves(struct plan_run *run);
+SHOAL_MUST_CHECK enum shoal_err plan__begin_leaves(struct plan_run *run);
+SHOAL_MUST_CHECK enum shoal_err plan__take_leaves(struct plan_run *run);
 SHOAL_MUST_CHECK enum shoal_err plan__run_inner(struct plan_run *run);
 /* Notes what the prefetches of a finished run have found. SHOAL_ENOMEM. */
 SHOAL_MUST_CHECK enum shoal_err plan__report_prefetches(const struct plan_run *run,

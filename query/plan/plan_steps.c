@@ -279,36 +279,18 @@ static enum shoal_err begin_leaf(struct plan_run *run, struct plan_step *step)
     return rc;
 }
 
-enum shoal_err plan__run_leaves(struct plan_run *run)
+enum shoal_err plan__begin_leaves(struct plan_run *run)
 {
-    struct fanout **asked = arena_array(run->ctx->arena, run->steps_len, sizeof(*asked));
-    size_t asked_len = 0;
-    if (asked == NULL) {
-        return SHOAL_ENOMEM;
-    }
     for (size_t i = 0; i < run->steps_len; i++) {
-        struct plan_step *step = &run->steps[i];
-        if (step->node->prefetch_len > 0) {
-            continue;
-        }
-        enum shoal_err rc = begin_leaf(run, step);
-        if (rc != SHOAL_OK) {
-            return rc;
-        }
-        if (!step->done) {
-            asked[asked_len++] = &step->ask.fanout;
-        }
+        TRY(plan__is_open_leaf(&run->steps[i]) ? begin_leaf(run, &run->steps[i]) : SHOAL_OK);
     }
-    fanouts_run(asked, asked_len);
+    return SHOAL_OK;
+}
+
+enum shoal_err plan__take_leaves(struct plan_run *run)
+{
     for (size_t i = 0; i < run->steps_len; i++) {
-        struct plan_step *step = &run->steps[i];
-        if (step->node->prefetch_len > 0 || step->done) {
-            continue;
-        }
-        enum shoal_err rc = take_answer(run, step);
-        if (rc != SHOAL_OK) {
-            return rc;
-        }
+        TRY(plan__is_open_leaf(&run->steps[i]) ? take_answer(run, &run->steps[i]) : SHOAL_OK);
     }
     return SHOAL_OK;
 }

@@ -24,10 +24,14 @@ enum shoal_err points_find(struct call *call, const struct collection *c,
     struct query_plan reporting = *plan;
     out->report = (struct query_report){ .has_missing = false };
     reporting.report = &out->report;
-    const enum shoal_err rc = points_query(call, c, &reporting, &out->answer);
-    return rc == SHOAL_OK && rerank->question.len > 0
-               ? server_module.rerank(call, rerank, &out->answer)
-               : rc;
+    TRY(points_query(call, c, &reporting, &out->answer));
+    return points_rerank(call, rerank, &out->answer);
+}
+
+enum shoal_err points_rerank(struct call *call, const struct rerank *rerank,
+                             struct query_answer *answer)
+{
+    return rerank->question.len > 0 ? server_module.rerank(call, rerank, answer) : SHOAL_OK;
 }
 
 enum shoal_err points_admit_ops(struct call *call, struct op *ops, size_t len,

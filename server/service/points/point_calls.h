@@ -5,14 +5,15 @@
  * Results are in call->ctx.arena. Errors are those of strict_hold.h, text_vectors_fill and
  * query/query.h, with their text in call->why.
  *
- * Threads: as call.h. The threads of a batch may call points_find. */
+ * Threads: as call.h. The threads of a batch may call points_rerank. */
 #ifndef SHOAL_SERVER_SERVICE_POINTS_POINT_CALLS_H
 #define SHOAL_SERVER_SERVICE_POINTS_POINT_CALLS_H
 
 #include "query/plan/plan_report.h"
 #include "server/service/points/point_models.h"
 
-/* Admits the queries of one request together. Each is then run by points_find. */
+/* Admits the queries of one request together. They are then run by points_find, or as a batch
+ * (point_batch.h). */
 SHOAL_MUST_CHECK enum shoal_err points_admit_queries(struct call *call,
                                                      struct query_node *const *roots, size_t len,
                                                      const struct text_vector *texts);
@@ -24,6 +25,9 @@ struct points_found {
 SHOAL_MUST_CHECK enum shoal_err points_find(struct call *call, const struct collection *c,
                                             const struct query_plan *plan,
                                             const struct rerank *rerank, struct points_found *out);
+/* The second half of that: reranks the answer, if there is a question. */
+SHOAL_MUST_CHECK enum shoal_err points_rerank(struct call *call, const struct rerank *rerank,
+                                              struct query_answer *answer);
 
 /* Admits the ops of one request together. Each is then written by points_write. */
 SHOAL_MUST_CHECK enum shoal_err points_admit_ops(struct call *call, struct op *ops, size_t len,

@@ -1,10 +1,12 @@
 #include "server/service/points/points.h"
 
 #include "base/scope.h"
+#include "base/thread.h"
 #include "query/readers.h"
 #include "server/directory/directory_version.h"
 #include "server/module.h"
 #include "server/service/points/expiry_check.h"
+#include "server/service/points/point_batch.h"
 
 /* Payloads had a member of this name before it meant anything, so any value is stored. */
 static bool has_odd_readers(const struct op *op)
@@ -70,15 +72,51 @@ enum shoal_err points_query(struct call *call, const struct collection *c,
     return rc;
 }
 
+struct kept_answers {
+    const struct collection *collection;
+    struct query_answer *answers;
+    struct arena *arenas; /* of each thread */
+};
+
+static enum shoal_err keep_answer(void *arg, struct batch_result *r)
+{
+    const struct kept_answers *kept = arg;
+    TRY(r->rc);
+    return query_batch_keep(kept->collection, &r->answer, &kept->arenas[r->worker],
+                            &kept->answers[r->index]);
+}
+
+static void release_arena(void *arena)
+{
+    arena_release(arena);
+}
+
 enum shoal_err points_query_all(struct call *call, const struct collection *c,
                                 const struct query_plan *plans, size_t len,
                                 struct query_answer *answers)
 {
-    for (size_t i = 0; i < len; i++) {
-        const enum shoal_err rc = points_query(call, c, &plans[i], &answers[i]);
-        if (rc != SHOAL_OK) {
-            return len > 1 ? err_at(&call->why, rc, "searches[%zu]", i) : rc;
-        }
+    if (len == 1) {
+        return points_query(call, c, plans, answers);
     }
-    return SHOAL_OK;
+    const unsigned threads = thread_cores();
+    struct batch_query *queries = arena_array(call->arena, len, sizeof(*queries));
+    struct kept_answers kept = { c, answers,
+                                 arena_array(call->arena, threads, sizeof(*kept.arenas)) };
+    if (queries == NULL || kept.arenas == NULL) {
+        return SHOAL_ENOMEM;
+    }
+    for (unsigned i = 0; i < threads; i++) {
+        arena_init(&kept.arenas[i], call->arena->max);
+        TRY(call_defer(call, release_arena, &kept.arenas[i]));
+    }
+    for (size_t i = 0; i < len; i++) {
+        queries[i] = (struct batch_query){ .collection = c, .plan = &plans[i] };
+    }
+    const struct points_batch batch = { .queries = queries,
+                                        .len = len,
+                                        .pool = c->helpers,
+                                        .threads = threads,
+                                        .take = keep_answer,
+                                        .arg = &kept };
+    return points_run_batch(call, &batch);
 }

@@ -20,7 +20,7 @@ SHOAL_MUST_CHECK enum shoal_err points_write(struct call *call, const struct col
 SHOAL_MUST_CHECK enum shoal_err points_query(struct call *call, const struct collection *c,
                                              const struct query_plan *plan,
                                              struct query_answer *out);
-/* As points_query for each plan. The first failure in their order is the batch's. */
+/* As points_query for each plan, as a batch (point_batch.h) whose answers the call keeps. */
 SHOAL_MUST_CHECK enum shoal_err points_query_all(struct call *call, const struct collection *c,
                                                  const struct query_plan *plans, size_t len,
                                                  struct query_answer *answers);

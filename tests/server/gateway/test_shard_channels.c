@@ -11,6 +11,7 @@
 #include "base/disk.h"
 #include "base/mem.h"
 #include "base/rand.h"
+#include "query/plan/plan_round.h"
 #include "query/query.h"
 #include "server/engine.h"
 #include "server/front/nng/front_calls.h"
@@ -573,6 +574,55 @@ static void test_a_node_that_refuses_a_bundle_gets_a_message_for_each_shard(void
     assert_int_equal(f->lone_messages, 2 * SHARDS);
 }
 
+/* Sixteen searches of a local and a remote shard find what each finds alone. */
+static void search_in_a_round(struct fixture *f, const struct collection *c,
+                              struct shard_fetch what, unsigned messages)
+{
+    enum { SEARCHES = 16 };
+    const struct query_context ctx = { .clock = clock_real(),
+                                       .deadline_ns = in_ms(60000),
+                                       .arena = &f->arena };
+    float vectors[SEARCHES][2];
+    struct query_input inputs[SEARCHES];
+    struct query_plan plans[SEARCHES];
+    struct query_answer answers[SEARCHES];
+    struct query_job jobs[SEARCHES];
+    for (uint32_t i = 0; i < SEARCHES; i++) {
+        vectors[i][0] = (float)i - 7.5f;
+        vectors[i][1] = 1;
+        const struct query_search search = { .vector = vectors[i], .k = 10 + i, .what = what };
+        plans[i] = query_search_plan(&search, &inputs[i]);
+        jobs[i] = (struct query_job){ .plan = &plans[i], .answer = &answers[i] };
+    }
+    f->bundles = 0;
+    f->lone_messages = 0;
+    query_run_round(c, &ctx, NULL, jobs, SEARCHES);
+    assert_int_equal(f->bundles, messages);
+    assert_int_equal(f->lone_messages, 0);
+    for (size_t i = 0; i < SEARCHES; i++) {
+        struct query_answer alone;
+        must(jobs[i].rc, NULL);
+        must(query_run(c, &ctx, &plans[i], &alone, NULL), NULL);
+        assert_int_equal(answers[i].len, 10 + i);
+        for (size_t h = 0; h < alone.len; h++) {
+            assert_int_equal(point_id_compare(&answers[i].hits[h].id, &alone.hits[h].id), 0);
+            assert_true(slice_equal(answers[i].hits[h].payload, alone.hits[h].payload));
+            assert_vectors(&c->schema, answers[i].hits[h].vectors, alone.hits[h].vectors);
+        }
+    }
+}
+
+static void test_a_node_gets_one_message_for_a_round_and_one_for_its_vectors(void **state)
+{
+    struct fixture *f = *state;
+    struct collection *c = mixed(f);
+    (void)write_points(f, c);
+    f->takes_bundles = true;
+    search_in_a_round(f, c, (struct shard_fetch){ .with_payload = true }, 1);
+    search_in_a_round(f, c, (struct shard_fetch){ .spaces = 1 }, 2);
+    collection_unref(c);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 int main(void)
@@ -586,6 +636,7 @@ int main(void)
         TEST(test_a_message_with_a_bad_filter_is_refused),
         TEST(test_a_node_gets_one_message_for_all_its_shards),
         TEST(test_a_node_that_refuses_a_bundle_gets_a_message_for_each_shard),
+        TEST(test_a_node_gets_one_message_for_a_round_and_one_for_its_vectors),
     };
     return cmocka_run_group_tests_name("server/shard_channels", tests, NULL, NULL);
 }
