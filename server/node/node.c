@@ -111,6 +111,7 @@ enum shoal_err node_open(const struct node_config *config, struct node **out, st
                                          .acquire = source_acquire,
                                          .release = source_release,
                                          .answer = node_shard__answer,
+                                         .answer_all = node_shard__answer_all,
                                          .note_use = node_use_note,
                                          .arg = n };
     mutex_init(&n->mutex);

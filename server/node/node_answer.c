@@ -1,5 +1,7 @@
 /* The node's side of the wire: requests to its shards in, answers out. Each runs on the caller's
  * thread and is answered from there. */
+#include "server/node/node_answer.h"
+
 #include "base/log.h"
 #include "query/shard_calls.h"
 #include "server/catalog/catalog_zones.h"
@@ -12,8 +14,6 @@
 #include "shard/filter/filter.h"
 #include "shard/filter/formula.h"
 
-/* Scratch of one request, its results included. */
-#define NODE_ARENA_MAX (256u << 20)
 /* Of a request in the log. */
 #define REQUEST_TEXT_MAX 512
 /* For a request that came without a deadline. */
@@ -65,10 +65,10 @@ static void name_spaces(struct shard *shard, uint32_t asked, struct vector_space
 }
 
 /* A message has the hits of a search as records. */
-static enum shoal_err hits_to_records(const struct node_request *r, struct shard_answer *a)
+static enum shoal_err hits_to_records(struct arena *arena, struct shard_answer *a)
 {
     if (a->records == NULL) {
-        a->records = arena_array(r->arena, a->len, sizeof(*a->records));
+        a->records = arena_array(arena, a->len, sizeof(*a->records));
     }
     TRY_ALLOC(a->records);
     for (size_t i = 0; i < a->len; i++) {
@@ -79,6 +79,38 @@ static enum shoal_err hits_to_records(const struct node_request *r, struct shard
     a->shards_asked = 1;
     a->shards_answered = 1;
     return SHOAL_OK;
+}
+
+enum shoal_err node__complete(struct shard *shard, const struct shard_request *q,
+                              struct arena *arena, struct shard_answer *a, struct errbuf *why)
+{
+    if (a->rc != SHOAL_OK) {
+        if (log_enabled(LOG_LEVEL_DEBUG)) {
+            char text[REQUEST_TEXT_MAX];
+            wire_print_shard(q, text, sizeof(text));
+            log_debug("request to a shard failed", LOG_STR("request", text),
+                      LOG_ERR(a->rc, &a->why));
+        }
+        return err_set(why, a->rc, "%s", err_why(&a->why, a->rc));
+    }
+    name_spaces(shard, shard_request_what(q)->spaces, &a->spaces);
+    return q->kind == SHARD_SEARCH ? hits_to_records(arena, a) : SHOAL_OK;
+}
+
+enum shoal_err node__parse_trees(struct shard_request *q, struct arena *arena, struct errbuf *why)
+{
+    if (q->formula_json.len > 0) {
+        TRY(formula_parse_text(q->formula_json, arena, &q->search.formula.tree, why));
+    }
+    return q->filter_json.len == 0
+               ? SHOAL_OK
+               : filter_parse_text(q->filter_json, arena, shard_request_filter(q), why);
+}
+
+uint64_t node__deadline(const struct node *n, const struct frame *f)
+{
+    const uint64_t timeout_ms = f->timeout_ms == 0 ? NODE_TIMEOUT_MS : f->timeout_ms;
+    return clock_mono_ns(n->config.clock) + (timeout_ms * NS_PER_MS);
 }
 
 /* The caller releases *h, also after a failure. An answer with points refers to the shard. */
@@ -98,21 +130,12 @@ static enum shoal_err execute(const struct node_request *r, struct shard_request
     if (q->kind == SHARD_WRITE && q->write.until == SHARD_VISIBLE) {
         q->write.until = SHARD_IN_TIME; /* the caller is told what is known by then */
     }
-    const enum shoal_err rc = node_shard__answer(*h, q, r->arena, a);
+    a->rc = node_shard__answer(*h, q, r->arena, a);
     if (q->kind != SHARD_INFO) {
         node_use_note(*h);
     }
-    if (rc != SHOAL_OK) {
-        if (log_enabled(LOG_LEVEL_DEBUG)) {
-            char text[REQUEST_TEXT_MAX];
-            wire_print_shard(q, text, sizeof(text));
-            log_debug("request to a shard failed", LOG_STR("request", text), LOG_ERR(rc, &a->why));
-        }
-        return err_set(r->why, rc, "%s", err_why(&a->why, rc));
-    }
     a->took_ns = clock_mono_ns(node_clock(r->node)) - begun_ns;
-    name_spaces(shard, shard_request_what(q)->spaces, &a->spaces);
-    return q->kind == SHARD_SEARCH ? hits_to_records(r, a) : SHOAL_OK;
+    return node__complete(shard, q, r->arena, a, r->why);
 }
 
 static enum shoal_err answer_request(const struct node_request *r, const struct frame *f,
@@ -121,13 +144,7 @@ static enum shoal_err answer_request(const struct node_request *r, const struct 
     struct shard_request q;
     struct shard_answer a;
     TRY(wire_decode_shard(f, r->arena, &q, r->why));
-    /* A message has filters and formulas as JSON. */
-    if (q.formula_json.len > 0) {
-        TRY(formula_parse_text(q.formula_json, r->arena, &q.search.formula.tree, r->why));
-    }
-    if (q.filter_json.len > 0) {
-        TRY(filter_parse_text(q.filter_json, r->arena, shard_request_filter(&q), r->why));
-    }
+    TRY(node__parse_trees(&q, r->arena, r->why));
     TRY(execute(r, &q, h, &a));
     return wire_reply_shard(reply, f, q.kind, &a);
 }
@@ -166,13 +183,11 @@ static enum shoal_err answer_piece(const struct node_request *r, const struct fr
 
 void node_answer(struct node *n, struct transport_exchange *x, const struct frame *f)
 {
-    const uint64_t timeout_ms = f->timeout_ms == 0 ? NODE_TIMEOUT_MS : f->timeout_ms;
     SCOPED(arena_release) struct arena arena = arena_make(NODE_ARENA_MAX);
     SCOPED(buf_release) struct buf reply = buf_make(WIRE_MESSAGE_MAX);
     SCOPED(node_shard_release) struct node_shard *h = NULL;
     struct errbuf why = { 0 };
-    const struct node_request r = { n, x->zone, &arena, &why,
-                                    clock_mono_ns(node_clock(n)) + timeout_ms * 1000000u };
+    const struct node_request r = { n, x->zone, &arena, &why, node__deadline(n, f) };
     enum shoal_err rc;
     if (f->kind == WIRE_RAFT) {
         rc = node__answer_letters(n, f, &reply, &why);

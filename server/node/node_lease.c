@@ -70,6 +70,35 @@ enum shoal_err node_shard__answer(void *handle, struct shard_request *q, struct 
     return rc;
 }
 
+/* Returns whether a read may have to wait for the shard's leader, or be refused for lack of one. */
+static bool may_wait(struct node_shard *h, const struct shard_request *q)
+{
+    return q->fresh.latest || is_for_another(h, q) || !shard_follow(h->shard) ||
+           shard_applied(h->shard) < q->fresh.since;
+}
+
+/* A read that may wait goes ahead alone, so that the others need not wait one after the other: they
+ * share what it has learnt of the leader, or its failure to learn that. */
+void node_shard__answer_all(void *handle, const struct shard_job *jobs, size_t len)
+{
+    struct node_shard *h = handle;
+    bool has_latest = false;
+    for (; len > 0 && !has_latest && may_wait(h, jobs->request); jobs++, len--) {
+        const enum shoal_err rc = node_shard__answer(h, jobs->request, jobs->arena, jobs->answer);
+        if (rc == SHOAL_ENOTLEADER || rc == SHOAL_EUNAVAILABLE) {
+            for (size_t i = 1; i < len; i++) {
+                *jobs[i].answer = *jobs->answer;
+            }
+            return;
+        }
+        has_latest = rc == SHOAL_OK && jobs->request->fresh.latest;
+    }
+    for (size_t i = 0; i < len && has_latest; i++) {
+        jobs[i].request->fresh.latest = false;
+    }
+    shard_answer_all(h->shard, jobs, len);
+}
+
 static bool holds(void *arg, uint64_t shard)
 {
     const struct node *n = arg;

@@ -8,6 +8,7 @@
 #include "server/directory/catalog_seat.h"
 #include "server/front/nng/front_calls.h"
 #include "server/front/nng/front_points.h"
+#include "server/front/nng/search_jobs.h"
 #include "server/gateway/gateway_session.h"
 #include "server/module.h"
 #include "server/service/operation.h"
@@ -268,20 +269,23 @@ static void refuse(struct transport_exchange *x, const struct frame *f, enum sho
     rpc_reply(x, f, err_set(&why, rc, "%s", text), &reply, &why);
 }
 
-/* Whether the job was run on the transport's thread. That saves a search a wake-up, and so it does
- * an idle node, which only gets the empty frames that probe its links. */
-static bool run_here(struct front_nng *front, struct front_job *job, const struct frame *f)
+/* Whether the job was run on the transport's thread. */
+static bool run_here(struct front_nng *front, struct pool_job *job)
 {
-    const bool is_probe = f->kind == WIRE_RAFT && f->raw.len == 0;
-    if (f->kind != WIRE_SHARD_SEARCH && !is_probe && !front_points_is_quick(f)) {
-        return false;
-    }
     const bool may = atomic_fetch_add(&front->lent, 1) < front->transport->lent;
     if (may) {
-        run_job(job);
+        job->run(job->arg);
     }
     (void)atomic_fetch_sub(&front->lent, 1);
     return may;
+}
+
+/* That saves a search a wake-up, and so it does an idle node, which only gets the empty frames that
+ * probe its links. */
+static bool likes_to_stay(const struct frame *f)
+{
+    const bool is_probe = f->kind == WIRE_RAFT && f->raw.len == 0;
+    return f->kind == WIRE_SHARD_SEARCH || is_probe || front_points_is_quick(f);
 }
 
 static unsigned flags_of(const struct front_nng *front, struct slice op)
@@ -361,47 +365,90 @@ static uint64_t flow_of(const struct front_nng *front, const struct frame *f, bo
     return flow;
 }
 
-/* Of a bundle only the last part may stay on this thread, so that all run side by side. */
-static void take_request(void *arg, struct transport_exchange *x, struct slice message,
-                         bool may_stay)
+static enum shoal_err submit(struct pool *pool, struct pool_job *job, struct errbuf *why)
 {
-    struct front_nng *front = arg;
-    struct frame f;
-    (void)frame_decode(message, &f, NULL); /* run_job tells what is wrong with it */
-    if (f.kind == WIRE_PING) {
-        transport_answer(x, message);
-        return;
+    if (pool_submit(pool, job) == SHOAL_OK) {
+        return SHOAL_OK;
     }
-    if (f.kind == WIRE_SHARD_BUNDLE && !x->is_client) {
-        bundle_serve(x, &f, take_request, front);
-        return;
-    }
+    return err_set_later(why, SHOAL_EBUSY, "too many requests wait already",
+                         pool_retry_after_s(pool, job->turn.flow));
+}
+
+static void take_alone(struct front_nng *front, struct transport_exchange *x, struct slice message,
+                       const struct frame *f, bool may_stay)
+{
     struct front_job *job = mem_alloc(sizeof(*job));
     if (job == NULL) {
-        refuse(x, &f, SHOAL_EBUSY, "no memory for the request now; repeat later");
+        refuse(x, f, SHOAL_EBUSY, "no memory for the request now; repeat later");
         return;
     }
     *job = (struct front_job){
         .base = { .run = run_job, .arg = job }, .front = front, .exchange = x, .message = message
     };
-    if (may_stay && run_here(front, job, &f)) {
+    if (may_stay && likes_to_stay(f) && run_here(front, &job->base)) {
         return;
     }
-    struct pool *pool = pool_for(front, &f);
-    job->base.turn.flow = flow_of(front, &f, x->is_client);
-    if (pool_submit(pool, &job->base) != SHOAL_OK) {
+    struct errbuf why = { 0 };
+    job->base.turn.flow = flow_of(front, f, x->is_client);
+    if (submit(pool_for(front, f), &job->base, &why) != SHOAL_OK) {
         SCOPED(buf_release) struct buf reply = buf_make(WIRE_MESSAGE_MAX);
-        struct errbuf why = { 0 };
-        (void)err_set_later(&why, SHOAL_EBUSY, "too many requests wait already",
-                            pool_retry_after_s(pool, job->base.turn.flow));
         mem_free(job);
-        rpc_reply(x, &f, SHOAL_EBUSY, &reply, &why);
+        rpc_reply(x, f, SHOAL_EBUSY, &reply, &why);
+    }
+}
+
+/* The messages that came at once. Only the last job may stay on this thread, so that all run side
+ * by side. */
+struct intake {
+    struct front_nng *front;
+    struct search_jobs searches;         /* Without a node they get none. */
+    const struct transport_request *now; /* the message that is being taken */
+    bool is_last;                        /* No other one follows that. */
+};
+
+static void take_request(void *arg, struct transport_exchange *x, struct slice message,
+                         bool is_last_part)
+{
+    struct intake *in = arg;
+    struct frame f;
+    (void)frame_decode(message, &f, NULL); /* run_job tells what is wrong with it */
+    const bool is_lone = !in->searches.is_burst && x == in->now->exchange;
+    if (f.kind == WIRE_PING) {
+        transport_answer(x, message);
+    } else if (f.kind == WIRE_SHARD_BUNDLE && !x->is_client) {
+        bundle_serve(x, &f, take_request, in);
+    } else if (is_lone || in->searches.node == NULL ||
+               !search_jobs_add(&in->searches, x, &f, in->now)) {
+        take_alone(in->front, x, message, &f,
+                   is_last_part && in->is_last && in->searches.first == NULL);
+    }
+}
+
+static void on_burst(void *arg, const struct transport_request *list, size_t len)
+{
+    struct front_nng *front = arg;
+    const bool is_serving = atomic_load_explicit(&front->serving, memory_order_acquire);
+    struct intake in = { .front = front,
+                         .searches = { .node = is_serving ? engine_node(front->parts.engine) : NULL,
+                                       .clock = front->clock,
+                                       .is_burst = len > 1 } };
+    for (size_t i = 0; i < len; i++) {
+        in.now = &list[i];
+        in.is_last = i + 1 == len;
+        take_request(&in, list[i].exchange, list[i].message, true);
+    }
+    for (struct pool_job *job = NULL; (job = search_jobs_take(&in.searches)) != NULL;) {
+        struct errbuf why = { 0 };
+        const bool has_run = in.searches.first == NULL && run_here(front, job);
+        if (!has_run && submit(front->reads, job, &why) != SHOAL_OK) {
+            search_job_refuse(job, SHOAL_EBUSY, &why);
+        }
     }
 }
 
 static void on_request(void *arg, struct transport_exchange *x, struct slice message)
 {
-    take_request(arg, x, message, true);
+    on_burst(arg, &(struct transport_request){ x, message }, 1);
 }
 
 static enum shoal_err open_pools(struct front_nng *f, const struct front_nng_config *config,
@@ -453,6 +500,7 @@ enum shoal_err front_nng_open(const struct front_nng_config *config, struct fron
     f->clock = config->clock;
     TRY(open_pools(f, config, why));
     TRY(transport_listen(config->transport, config->url, on_request, f, &f->listener, why));
+    f->listener->on_burst = on_burst;
     *out = TAKE(f);
     return SHOAL_OK;
 }
@@ -466,9 +514,11 @@ enum shoal_err front_nng_listen_also(struct front_nng *f, const char *url, const
                                      struct errbuf *why)
 {
     assert(f->second == NULL);
-    const enum shoal_err rc = transport_listen(f->transport, url, on_request, f, &f->second, why);
-    *real_url = rc == SHOAL_OK ? transport_listener_url(f->second) : NULL;
-    return rc;
+    *real_url = NULL;
+    TRY(transport_listen(f->transport, url, on_request, f, &f->second, why));
+    f->second->on_burst = on_burst;
+    *real_url = transport_listener_url(f->second);
+    return SHOAL_OK;
 }
 
 void front_nng_serve(struct front_nng *f, const struct front_nng_parts *parts)

@@ -1,7 +1,8 @@
 /* NNG front: takes frames from clients, other processes and generators, and hands each to whom it
  * is for. A search is answered by the thread that brought it, while the transport can spare one:
  * waking another costs as much as a small search. All else is queued for pools of the front's own;
- * tenants take turns there, and when a queue is full the answer is SHOAL_EBUSY at once.
+ * tenants take turns there, and when a queue is full the answer is SHOAL_EBUSY at once. Searches of
+ * shards that come together may share a job (search_jobs.h).
  *
  * Whoever is no process of the cluster (wire/peer_trust.h) can ask for the last three alone, and
  * needs a key as over HTTP.

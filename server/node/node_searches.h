@@ -1,0 +1,36 @@
+/* The searches of other processes that one thread of a node answers together. Each shard gets its
+ * own at once (shard/shard_batch.h), and all replies leave together (wire/cork.h).
+ *
+ * Threads: any. */
+#ifndef SHOAL_SERVER_NODE_NODE_SEARCHES_H
+#define SHOAL_SERVER_NODE_NODE_SEARCHES_H
+
+#include "base/point/shard_request.h"
+#include "wire/frame.h"
+#include "wire/transport.h"
+
+#define NODE_SEARCHES_MAX 64U
+
+struct node;
+
+struct node_search {
+    struct transport_exchange *exchange;
+    struct frame frame;
+    struct shard_request request; /* as the frame has it */
+};
+
+struct node_forecast {
+    unsigned us; /* what searches like it have lately taken; 0: it is not known */
+    /* No filter, effort or wait makes it take much longer than those. So it may run ahead of a
+     * search of another request. */
+    bool is_reliable;
+};
+
+/* Only approximate searches by one dense vector have a forecast. Returns whether `q` is one. */
+bool node_search_forecast(struct node *n, const struct shard_request *q, struct node_forecast *out);
+
+/* As node_answer for each of up to NODE_SEARCHES_MAX searches that have a forecast, and have come
+ * over one connection. The list is reordered. */
+void node_answer_searches(struct node *n, struct node_search **list, size_t len);
+
+#endif
