@@ -30,6 +30,7 @@
     move        a shard of 1 GB goes to another node, beside searches
     zones       bytes of marked text outside their trust zone, while its workers die
     shards      CPU time of a search over a million rows by shards and processes, with a plot
+    fanout      eight nodes beside eight shards in one process: CPU time, system calls and sleeps
     scale       searches a second of one to eight nodes, by a model and measured up to three
     limits      a check of a rate limit beside Go's x/time/rate and scripts in Redis
     shops       10,000 tenants with limits, while 20 of them ask for all they can
@@ -103,6 +104,7 @@ PARTS = {
     "move": ("part_move", "run"),
     "zones": ("part_zones", "run"),
     "shards": ("part_shards", "run"),
+    "fanout": ("part_fanout", "run"),
     "scale": ("part_scale", "run"),
     "limits": ("part_limits", "run"),
     "shops": ("part_shops", "run"),
@@ -219,14 +221,16 @@ def parse() -> argparse.Namespace:
     parser.add_argument("--disk-folder", type=Path, metavar="DIR",
                         help="of disk and segments: keeps what was built there, and uses it")
     parser.add_argument("--earlier", type=Path, metavar="DIR",
-                        help="of segments and rebuilds: the programs of another build")
+                        help="of segments, rebuilds and fanout: the programs of another build")
     parser.add_argument("--folder-files", default="10000,100000", help="of folders")
     parser.add_argument("--shards", default="1,3")
     parser.add_argument("--shard-set", default="passages", help="of shards: the data set")
     parser.add_argument("--shard-counts", default="1,3,8", help="of shards")
     parser.add_argument("--shard-processes", default="1,3,8", help="of shards")
     parser.add_argument("--shard-folder", type=Path, metavar="DIR",
-                        help="of shards: keeps what was loaded there, for the next run")
+                        help="of shards and fanout: keeps what was loaded there, for the next run")
+    parser.add_argument("--fanout-sets", default="passages,joined-1536", help="of fanout")
+    parser.add_argument("--fanout-sizes", default="30000,300000", help="of fanout: points")
     parser.add_argument("--fleet-model", default="HuggingFaceTB/SmolLM2-135M-Instruct",
                         help="of fleet: that model by its name, or as a file")
     parser.add_argument("--fleet-seconds", type=int, default=120,
