@@ -12,7 +12,6 @@ import uuid
 from collections.abc import Callable, Iterable, Sequence
 from contextlib import suppress
 from ctypes import c_char_p, c_void_p, pointer
-from itertools import repeat
 from typing import Any
 
 from ._arrays import Matrix
@@ -27,8 +26,8 @@ ID_BYTES = _NUMBER.size
 DENSE, SPARSE = 0, 1  # enum shoal_vector_kind
 FLOAT_BYTES = 4
 
-#: By ``with_payload`` and ``with_vector``.
-_SELECTS = [[Select(payload, vectors) for vectors in (False, True)] for payload in (False, True)]
+#: By ``not with_payload`` and ``not with_vector``.
+_SELECTS = [[Select(payload, vectors) for vectors in (True, False)] for payload in (True, False)]
 _parse = json.JSONDecoder().raw_decode
 _new = object.__new__
 
@@ -48,14 +47,14 @@ def pack_id(id: object) -> bytes:
     return bytes(made)
 
 
-def pack_ids(ids: Iterable[object]) -> bytes:
-    return b"".join(map(pack_id, ids))
+def pack_ids(ids: Sequence[object]) -> bytes:
+    return pack_id(ids[0]) if len(ids) == 1 else b"".join([pack_id(id) for id in ids])
 
 
 def pack_possible_ids(ids: Sequence[object]) -> bytes:
     """Leaves out those that no point can have."""
     try:
-        return b"".join(map(pack_id, ids))
+        return pack_ids(ids)
     except InvalidRequest:
         packed = []
         for id in ids:
@@ -65,7 +64,7 @@ def pack_possible_ids(ids: Sequence[object]) -> bytes:
 
 
 def unpack_ids(packed: bytes) -> list[PointId]:
-    ids: list[PointId] = [*memoryview(packed).cast("Q")[1::4].tolist()]
+    ids: list[Any] = memoryview(packed).cast("Q")[1::4].tolist()
     if 1 in packed[::ID_BYTES]:
         for at, (is_uuid, raw) in enumerate(_UUID.iter_unpack(packed)):
             if is_uuid:
@@ -117,14 +116,14 @@ def _column(column: Vectors, count: int) -> list[Any]:
     return vectors
 
 
-def _vectors(result: Result, is_search: bool) -> Iterable[Any]:
+def _vectors(result: Result, is_search: bool) -> list[Any]:
     """The vectors of each point as the HTTP API shows them: by their names, unless a point has only
     the one without a name. A search gives the one that it has compared."""
     columns, count = result.vectors[: result.vectors_len], result.len
     if len(columns) == 1 and (is_search or not (columns[0].name or columns[0].present)):
         return _column(columns[0], count)
     if is_search:
-        return repeat(None)
+        return []
     named: list[dict[str, Any]] = [{} for _ in range(count)]
     for column in columns:
         name = column.name.decode()
@@ -134,31 +133,30 @@ def _vectors(result: Result, is_search: bool) -> Iterable[Any]:
     return [vectors[""] if len(vectors) == 1 and "" in vectors else vectors for vectors in named]
 
 
-def _points(result: Result, no_payload: bytes, with_vector: bool) -> Points:
-    """``no_payload`` is the JSON for a point that has none."""
-    count, scores, texts = result.len, result.scores, result.payloads
-    payloads: Iterable[Any]
+def _points(result: Result, scores: list[float] | None, no_payload: bytes, with_vector: bool) -> Points:
+    """``no_payload`` is the JSON for a point that has none. Only searches have scores."""
+    count, texts, payloads = result.len, result.payloads, None
     if texts:
         texts = texts[:count]
         if None in texts:
             texts = [text or no_payload for text in texts]
         payloads = _parse(f"[{b','.join(texts).decode()}]")[0]
-    else:
-        payloads = repeat(None) if no_payload == b"null" else [{} for _ in range(count)]
-    points = Points()
-    for id, score, payload, vector in zip(
-        unpack_ids(result.ids[: count * ID_BYTES]),
-        scores[:count] if scores else repeat(0.0),
-        payloads,
-        _vectors(result, bool(scores)) if with_vector else repeat(None),
-    ):
+    elif no_payload != b"null":
+        payloads = [{} for _ in range(count)]
+    vectors = _vectors(result, scores is not None) if with_vector else None
+    points, at = Points(), 0
+    for id in unpack_ids(result.ids[: count * ID_BYTES]):
         point = _new(Point)  # The constructor of a frozen class takes twice as long.
         members = point.__dict__
         members["id"] = id
-        members["score"] = score
-        members["payload"] = payload
-        members["_packed" if with_vector else "vector"] = vector
+        members["score"] = scores[at] if scores else 0.0
+        members["payload"] = payloads[at] if payloads else None
+        if vectors:
+            members["_packed"] = vectors[at]
+        else:
+            members["vector"] = None
         points.append(point)
+        at += 1  # noqa: SIM113 - enumerate() costs a read of one point more than it saves others
     return points
 
 
@@ -166,12 +164,12 @@ def _points(result: Result, no_payload: bytes, with_vector: bool) -> Points:
 
 
 def get(handle: c_void_p, name: bytes, ids: bytes, with_payload: bool, with_vector: bool) -> Points:
-    out, why, select = c_void_p(), Why(), _SELECTS[bool(with_payload)][bool(with_vector)]
+    out, why, select = c_void_p(), Why(), _SELECTS[not with_payload][not with_vector]
     try:
         if status := lib.shoal_get_block(handle, name, ids, len(ids) // ID_BYTES, select, out, why):
             check(status, why)
         result = Result.from_address(out.value or 0)
-        return _points(result, b"{}" if with_payload else b"null", with_vector)
+        return _points(result, None, b"{}" if with_payload else b"null", with_vector)
     finally:
         lib.shoal_result_free(out)
 
@@ -180,11 +178,11 @@ def scroll(
     handle: c_void_p, name: bytes, page: Page, with_payload: bool, with_vector: bool
 ) -> tuple[Points, bytes | None]:
     """Also returns the offset of the next page, if there is one."""
-    out, why, select = c_void_p(), Why(), _SELECTS[bool(with_payload)][bool(with_vector)]
+    out, why, select = c_void_p(), Why(), _SELECTS[not with_payload][not with_vector]
     try:
         check(lib.shoal_scroll_block(handle, name, page, select, out, why), why)
         result = Result.from_address(out.value or 0)
-        points = _points(result, b"{}" if with_payload else b"null", with_vector)
+        points = _points(result, None, b"{}" if with_payload else b"null", with_vector)
         return points, bytes(result.next) if result.more else None
     finally:
         lib.shoal_result_free(out)
@@ -209,7 +207,7 @@ def search(
         if status := lib.shoal_search_batch(handle, name, searches, count, out, why):
             check(status, why)
         result = Result.from_address(out.value or 0)
-        found = [_points(result, b"null", with_vector)]
+        found = [_points(result, result.scores[: result.len], b"null", with_vector)]
         if count != 1:
             starts = result.starts[: count + 1]
             found = [Points(found[0][begin:end]) for begin, end in zip(starts, starts[1:])]

@@ -296,7 +296,7 @@ class Collection(EmbedderChanges, DocumentErasure, DocumentMirror, DocumentReadi
         :param ttl: the same as a time from now, in seconds or as a ``timedelta``.
         """
         rows = Matrix(vectors)
-        made = pack_ids(listed(ids) if ids is not None else (uuid.uuid4() for _ in range(rows.len)))
+        made = pack_ids(listed(ids) if ids is not None else [uuid.uuid4() for _ in range(rows.len)])
         given = expiring([None] * rows.len if payloads is None else payloads, expires_at, ttl)
         texts = [None if payload is None else to_json(payload) for payload in given]
         if not len(made) // ID_BYTES == len(texts) == rows.len:
