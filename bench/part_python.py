@@ -91,7 +91,8 @@ class Edge:
 
     def nearest(self, query: np.ndarray, effort: int) -> Any:
         q = self.q
-        params = q.SearchParams(hnsw_ef=effort, quantization=q.QuantizationSearchParams(rescore=True))
+        codes = q.QuantizationSearchParams(rescore=True)
+        params = q.SearchParams(hnsw_ef=effort, quantization=codes)
         return self.shard.query(q.QueryRequest(MANY_HITS, query=q.Query.Nearest(query.tolist()),
                                                params=params, with_payload=False, with_vector=True))
 
@@ -179,11 +180,12 @@ def measure(bench: Any, data: Data) -> list[str]:
     try:
         with open_shoal(keep / f"shoal-{data.name}-{data.rows}", library, data.vectors()) as db:
             both = Comparison(db["c"], edge, data)
-            calls = {("one point", "Edge"): both.one_point,
-                     ("500 vectors as an array", "Edge"): lambda: both.vectors(as_array),
-                     ("500 vectors as lists", "Edge"): lambda: both.vectors(as_lists),
-                     ("100 hits with an array", "Edge"): lambda: both.hits(as_array),
-                     ("100 hits with lists", "Edge"): lambda: both.hits(as_lists)}
+            calls: dict[tuple[str, str], Callable[[], tuple[float, float]]] = {
+                ("one point", "Edge"): both.one_point,
+                ("500 vectors as an array", "Edge"): lambda: both.vectors(as_array),
+                ("500 vectors as lists", "Edge"): lambda: both.vectors(as_lists),
+                ("100 hits with an array", "Edge"): lambda: both.hits(as_array),
+                ("100 hits with lists", "Edge"): lambda: both.hits(as_lists)}
             if peers := search.contenders:
                 calls["ten ids", "SymphonyQG"] = lambda: both.ten_ids(peers[0], False)
                 calls["each search of a batch", "SymphonyQG"] = lambda: both.ten_ids(peers[0], True)
@@ -204,7 +206,8 @@ def measure(bench: Any, data: Data) -> list[str]:
 
 
 def run(bench: Any) -> None:
-    say("\n| points | call | Shoal, CPU µs | peer | its CPU µs | speed |\n|---|---|---|---|---|---|")
+    say("\n| points | call | Shoal, CPU µs | peer | its CPU µs | speed |")
+    say("|---|---|---|---|---|---|")
     for name in bench.args.python_sets.split(","):
         whole = opened(bench, name)
         for rows in map(int, bench.args.python_sizes.split(",")):

@@ -1,7 +1,7 @@
 """Points to and from the blocks of libshoal.
 
-A small read takes the engine a few microseconds, so this code counts its steps: it takes each array
-of a result in one piece, parses all payloads at once, and leaves vectors packed until they are read.
+A small read takes the engine a few microseconds, so this code counts its steps. It takes each array
+of a result in one piece, parses all payloads at once, and leaves vectors packed.
 """
 
 from __future__ import annotations
@@ -12,10 +12,24 @@ import uuid
 from collections.abc import Callable, Iterable, Sequence
 from contextlib import suppress
 from ctypes import c_char_p, c_void_p, pointer
+from itertools import pairwise
 from typing import Any
 
 from ._arrays import Matrix
-from ._library import Block, Id, Page, Result, Search, Select, Vectors, Why, Write, chars, check, lib
+from ._library import (
+    Block,
+    Id,
+    Page,
+    Result,
+    Search,
+    Select,
+    Vectors,
+    Why,
+    Write,
+    chars,
+    check,
+    lib,
+)
 from .errors import InvalidRequest
 from .results import Point, PointId, Points
 
@@ -109,7 +123,7 @@ def _column(column: Vectors, count: int) -> list[Any]:
             {"indices": column.indices[begin:end], "values": floats[begin:end].tolist()}
             if column.kind == SPARSE
             else [floats[at : at + column.dim].tolist() for at in range(begin, end, column.dim)]
-            for begin, end in zip(offsets, offsets[1:])
+            for begin, end in pairwise(offsets)
         ]
     if column.present:
         return [v if is_there else None for v, is_there in zip(vectors, column.present[:count])]
@@ -133,7 +147,9 @@ def _vectors(result: Result, is_search: bool) -> list[Any]:
     return [vectors[""] if len(vectors) == 1 and "" in vectors else vectors for vectors in named]
 
 
-def _points(result: Result, scores: list[float] | None, no_payload: bytes, with_vector: bool) -> Points:
+def _points(
+    result: Result, scores: list[float] | None, no_payload: bytes, with_vector: bool
+) -> Points:
     """``no_payload`` is the JSON for a point that has none. Only searches have scores."""
     count, texts, payloads = result.len, result.payloads, None
     if texts:
@@ -210,7 +226,7 @@ def search(
         found = [_points(result, result.scores[: result.len], b"null", with_vector)]
         if count != 1:
             starts = result.starts[: count + 1]
-            found = [Points(found[0][begin:end]) for begin, end in zip(starts, starts[1:])]
+            found = [Points(found[0][begin:end]) for begin, end in pairwise(starts)]
         if result.shards_answered != result.shards_asked:
             for hits in found:
                 hits.is_complete = False

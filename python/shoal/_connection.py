@@ -145,7 +145,7 @@ class _Open:
         #: The handle of a directory for reads on the main thread, with a short timeout.
         self.inline = Handle()
         #: Such a read holds this lock and is not counted, since Ctrl-C could come between a count
-        #: and its end. A signal's handler may close the handle meanwhile, so the lock is re-entrant.
+        #: and its end. It is re-entrant, since a signal's handler may close the handle meanwhile.
         self.inline_lock = threading.RLock()
         #: The kinds of reads that have taken too long for that.
         self.slow: set[Hashable] = set()

@@ -1,8 +1,8 @@
 """libshoal by ctypes: its structs, its functions, and calls that Ctrl-C can end.
 
 A call of C cannot be interrupted, and Python handles signals on the main thread alone. So calls of
-the main thread run on a worker, while the main thread waits in a way that it can be woken from. Only
-reads of a directory are first tried on the main thread itself (``Connection.read``).
+the main thread run on a worker, while the main thread waits in a way that it can be woken from.
+Only reads of a directory are first tried on the main thread itself (``Connection.read``).
 """
 
 from __future__ import annotations

@@ -341,7 +341,9 @@ class Collection(EmbedderChanges, DocumentErasure, DocumentMirror, DocumentReadi
         :param partial: as for ``search``.
         """
         floats = pack_vector(vector)
-        search = _search(limit, filter, using, with_payload, with_vector, score_threshold, ef, exact)
+        search = _search(
+            limit, filter, using, with_payload, with_vector, score_threshold, ef, exact
+        )
         search.vector, search.dim = floats, len(floats) // 4
         return self._nearest(search, 1, search, partial)[0]
 
@@ -364,7 +366,9 @@ class Collection(EmbedderChanges, DocumentErasure, DocumentMirror, DocumentReadi
         :param vectors: a list of vectors, or a NumPy array with a row for each.
         """
         rows = Matrix(vectors)
-        search = _search(limit, filter, using, with_payload, with_vector, score_threshold, ef, exact)
+        search = _search(
+            limit, filter, using, with_payload, with_vector, score_threshold, ef, exact
+        )
         search.dim = rows.dim
         most = max(1, min(BATCH_SEARCHES, BATCH_HITS // max(limit, 1)))
         found: list[Points] = []

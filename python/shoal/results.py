@@ -642,7 +642,7 @@ class Points(Table[Point]):
         return polars.DataFrame(self.rows(payload_prefix))
 
     def to_numpy(self, using: str | None = None) -> NDArray[numpy.float32]:
-        """The vectors as one array, with a row for each point. Needs NumPy and ``with_vector=True``.
+        """The vectors as one array, a row for each point. Needs NumPy and ``with_vector=True``.
 
         :param using: the name of the vector, if points have several.
         """
@@ -657,7 +657,7 @@ class Points(Table[Point]):
                 if vector is None or numpy.ndim(vector) != 1:
                     named = f" {using!r}" if using else " without a name"
                     raise InvalidRequest(
-                        f"point {point.id} has no dense vector{named} here; see with_vector and using"
+                        f"point {point.id} has no dense vector{named}; see with_vector and using"
                     )
                 vector = numpy.asarray(vector, numpy.float32).tobytes()
             rows.append(vector)

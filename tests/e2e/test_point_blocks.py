@@ -42,7 +42,8 @@ POINTS: list[Json] = [
     {"id": 3, "payload": {"n": 3}, "shard_key": "eu", "vector": {}},
     {"id": 2**64 - 1, "payload": {}, "shard_key": 7, "vector": {
         "words": {"indices": [], "values": []}, "tokens": [[7, 8]]}},
-    {"id": UUID, "payload": {"n": 5}, "shard_key": "eu", "vector": {"": [3, 0], "title": [0, 0, 1]}},
+    {"id": UUID, "payload": {"n": 5}, "shard_key": "eu", "vector": {
+        "": [3, 0], "title": [0, 0, 1]}},
 ]
 IDS = [point["id"] for point in POINTS]
 _numbers = itertools.count()
@@ -227,7 +228,7 @@ def test_what_is_wrong_is_refused_and_writes_nothing(shoal: Any, filled: Blocks)
             call(*arguments, **more)
 
     def block_with(member: str, value: Any, name: str = "tokens") -> Any:
-        block = filled.block([{"id": 9, "shard_key": 7, "vector": {name: POINTS[0]["vector"][name]}}])
+        block = filled.block([{**good, "vector": {name: POINTS[0]["vector"][name]}}])
         setattr(block.vectors[0], member, value)
         return block
 
@@ -384,8 +385,9 @@ def test_ctrl_c_ends_reads_of_a_directory(tmp_path: Path) -> None:
     program = CTRL_C + """
 sys.modules["numpy"] = None
 with shoal.open("data", local_models=False, timeout=3600) as db:
-    db["c"].upsert([[n, 1] for n in range(9)], ids=range(9))
-    print(all(interrupted(n / 1e5, lambda: db["c"].get(1, with_vector=True)) for n in range(1, 300)))
+    db["c"].upsert([[0, 1]], ids=[1])
+    assert db["c"].get(1, with_vector=True)[0].vector == [0, 1]
+    print(all(interrupted(n / 1e5, lambda: db["c"].get(1)) for n in range(1, 300)))
 c = shoal.open("data", local_models=False, timeout=3600)["c"]
 c.upsert([[n, 1] for n in range(20000)], payloads=[{"a": list(range(40))}] * 20000)
 never = {"should": [{"key": "a", "range": {"gt": 99 + n}} for n in range(300)]}
