@@ -124,7 +124,7 @@ class Blocks:
 
         names = list(dict.fromkeys(name for point in points for name in point["vector"]))
         columns = [self.column(name, [p["vector"].get(name) for p in points]) for name in names]
-        return self.c.Block(len(points), self.c.chars(self.ids.pack_ids(p["id"] for p in points)),
+        return self.c.Block(len(points), self.c.chars(self.ids.pack_ids([p["id"] for p in points])),
                             (self.c.Vectors * len(names))(*columns), len(names), texts("payload"),
                             texts("shard_key"))
 
