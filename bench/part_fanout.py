@@ -2,13 +2,14 @@
 one process.
 
 The searches come over HTTP to one gateway, for ten hits without payloads. The time is the CPU time
-of all processes without their builders, as in part_shards.py. A sleep is a thread that waits, and a
+of all processes without their builders, which scan for live recall. A sleep is a thread that waits, and a
 switch is one that leaves its core although it could go on. System calls are counted by `perf`, in a
 turn of their own, where it may do that. What the processes use when nobody asks is subtracted from
 all of these. With --earlier, that build takes turns with this one.
 """
 
 import contextlib
+import re
 import shutil
 import statistics
 import subprocess
@@ -22,7 +23,7 @@ import numpy as np
 from cluster_rig import joining, wait_still
 from common import K, fields, ratio_text, ratios, run_lines, say
 from data import Data
-from part_shards import BUILD_S, OPTIONS, searching_s
+from part_shards import BUILD_S, OPTIONS
 
 import wire
 from server import Server
@@ -31,6 +32,9 @@ NODES = 8
 REPLICAS = 2
 QUERIES = 512
 SECONDS = 0.5
+IDLE_S = 3
+#: `perf` fails if a thread ends while it attaches.
+PERF_TRIES = 5
 PATH = "/collections/c/points/query"
 
 
@@ -40,39 +44,48 @@ class Load:
     batch: int  # searches in a request
 
 
-LOADS = (Load(1, 1), Load(32, 1), Load(1, 16))
+LOADS = (Load(1, 1), Load(32, 1), Load(1, 16), Load(8, 16))
 
 
-def usage(nodes: list[Server]) -> np.ndarray:
-    """Returns the CPU microseconds, the sleeps and the switches so far."""
-    counts = {"voluntary_ctxt_switches:": 0, "nonvoluntary_ctxt_switches:": 0}
+def usage(nodes: list[Server]) -> dict[str, np.ndarray | None]:
+    """Returns each thread's CPU microseconds, sleeps and switches so far; None for a builder."""
+    threads: dict[str, np.ndarray | None] = {}
     for node in nodes:
         for task in Path(f"/proc/{node.process.pid}/task").iterdir():
             with contextlib.suppress(FileNotFoundError, ProcessLookupError):  # It has ended.
-                for name, *count in map(str.split, (task / "status").read_text().splitlines()):
-                    if name in counts:
-                        counts[name] += int(count[0])
-    return np.array([1e6 * sum(map(searching_s, nodes)), *counts.values()])
+                status = (task / "status").read_text()
+                ns = int((task / "schedstat").read_text().split()[0])
+                counts = re.findall(r"voluntary_ctxt_switches:\s+(\d+)", status)
+                is_builder = status.startswith("Name:\tbuild")
+                threads[task.name] = None if is_builder else np.array([ns / 1e3, *map(int, counts)])
+    return threads
 
 
 def usage_during[T](nodes: list[Server], work: Callable[[], T]) -> tuple[np.ndarray, float, T]:
-    """Also returns the seconds that it took, and the work's result."""
-    begun, before = time.monotonic(), usage(nodes)
+    """Returns the sum of all threads, the seconds that it covers, and the work's result."""
+    begun = time.monotonic()
+    before = usage(nodes)
+    begun += time.monotonic()
     result = work()
-    seconds = time.monotonic() - begun
-    return usage(nodes) - before, seconds, result
+    ended = time.monotonic()
+    after = usage(nodes)
+    ended += time.monotonic()
+    pairs = [(before.get(thread, np.zeros(3)), now) for thread, now in after.items()]
+    used = np.sum([now - was for was, now in pairs if was is not None and now is not None], axis=0)
+    return used, (ended - begun) / 2, result
 
 
 def system_calls_during(nodes: list[Server], command: list[str]) -> tuple[int, str] | None:
     """Also returns what the command has printed."""
-    if shutil.which("perf") is None:
-        return None
-    done = subprocess.run(
-        ["perf", "stat", "-x", ",", "-e", "raw_syscalls:sys_enter", "-p",
-         ",".join(str(node.process.pid) for node in nodes), "--", *command],
-        capture_output=True, text=True, check=False)
-    count = done.stderr.strip().split(",")[0]
-    return (int(count), done.stdout) if done.returncode == 0 and count.isdigit() else None
+    for _ in range(PERF_TRIES if shutil.which("perf") else 0):
+        done = subprocess.run(
+            ["perf", "stat", "-x", ",", "-e", "raw_syscalls:sys_enter", "-p",
+             ",".join(str(node.process.pid) for node in nodes), "--", *command],
+            capture_output=True, text=True, check=False)
+        count = re.search(r"^(\d+),", done.stderr, re.MULTILINE)
+        if done.returncode == 0 and count:
+            return int(count[1]), done.stdout
+    return None
 
 
 class Fanout:
@@ -80,6 +93,7 @@ class Fanout:
         self.bench, self.data, self.running = bench, data, running
         self.work = bench.work / f"fanout-{data.name}-{data.rows}"
         self.work.mkdir()
+        self.idle: dict[Server, np.ndarray] = {}  # the usage in a second, by the first process
         searches = [{"query": q.round(5).tolist(), "limit": K} for q in data.asked().astype(float)]
         for size in {load.batch for load in LOADS}:
             wire.write_requests(self.work / f"requests{size}", (
@@ -127,11 +141,10 @@ class Fanout:
             "--connections", load.clients, "--seconds", SECONDS))]
 
     def turn(self, nodes: list[Server], load: Load) -> np.ndarray:
-        """Returns the usage of one search."""
-        idle, idle_s, _ = usage_during(nodes, lambda: time.sleep(SECONDS / 2))
-        busy, busy_s, lines = usage_during(nodes, lambda: run_lines(self.command(nodes, load)))
-        each: np.ndarray = (busy - idle * busy_s / idle_s) / (load.batch * lines[0]["asked"])
-        return each
+        """Returns the usage of one search, and the median milliseconds of a request."""
+        used, seconds, lines = usage_during(nodes, lambda: run_lines(self.command(nodes, load)))
+        each = (used - self.idle[nodes[0]] * seconds) / load.batch / lines[0]["asked"]
+        return np.append(each, lines[0]["p50_us"] / 1e3)
 
     def system_calls(self, nodes: list[Server], load: Load) -> float | None:
         idle = system_calls_during(nodes, ["sleep", str(SECONDS)])
@@ -157,15 +170,15 @@ class Fanout:
             costs = np.array([turns[build] for turns in rounds[1:]])  # by round and side
             for side, nodes in enumerate(sides):
                 speed = ratios(costs[:, 0, 0].tolist(), costs[:, side, 0].tolist())
-                us, sleeps, switches = np.median(costs[:, side], axis=0).tolist()
+                us, sleeps, switches, ms = np.median(costs[:, side], axis=0).tolist()
                 calls = self.system_calls(nodes, load)
                 self.bench.keep("fanout", set=self.data.name, rows=self.data.rows, build=build,
                                 nodes=len(nodes), **vars(load), us=us, system_calls=calls,
                                 sleeps=sleeps, switches=switches, same_hits=shared[build],
-                                speed=speed)
+                                ms=ms, speed=speed)
                 say(f"| {build} | {load.clients} | {load.batch} | {len(nodes)} | {us:.0f} | "
                     f"{'-' if calls is None else f'{calls:.1f}'} | {sleeps:.1f} | {switches:.1f} | "
-                    f"{shared[build]:.3f} | {ratio_text(speed)} |")
+                    f"{ms:.1f} | {shared[build]:.3f} | {ratio_text(speed)} |")
 
     def run(self) -> None:
         args = self.bench.args
@@ -174,7 +187,10 @@ class Fanout:
                   for build, folder in programs.items()}
         say(f"\n== fanout: {self.data.name}, {self.data.rows} x {self.data.dim}")
         say("| build | clients | batch | nodes | CPU us | system calls | sleeps | switches | "
-            "same hits | speed to one process |\n" + "|---" * 10 + "|")
+            "ms | same hits | speed to one process |\n" + "|---" * 11 + "|")
+        for nodes in (nodes for sides in builds.values() for nodes in sides):
+            used, seconds, _ = usage_during(nodes, lambda: time.sleep(IDLE_S))
+            self.idle[nodes[0]] = used / seconds
         for load in LOADS:
             self.measure(builds, load)
 

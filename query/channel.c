@@ -28,8 +28,8 @@ void channel__count_local_reads(int change)
 unsigned channel__idle_cores(void)
 {
     const unsigned taken = 1 + channel__local_reads();
-    const unsigned cores = thread_cores();
-    return cores > taken && !channel_rounds_are_crowded() ? cores - taken : 0;
+    const unsigned cores = channel_rounds_are_crowded() ? 0 : thread_cores();
+    return cores > taken ? cores - taken : 0;
 }
 
 void channel_free(struct channel *ch)

@@ -110,7 +110,8 @@ size_t replica_pick_next(const struct replica_pick *p, unsigned kind, replica_se
 
 uint64_t replica_pick_patience_for(const struct replica_pick *p, unsigned kind, uint32_t reads)
 {
-    const uint64_t late_ns = p->late_ns[kind] * reads;
+    const bool is_new = kind == REPLICA_PICK_TOGETHER && p->late_ns[kind] == 0;
+    const uint64_t late_ns = p->late_ns[is_new ? SHARD_SEARCH : kind] * reads;
     if (late_ns == 0) {
         return UINT64_MAX;
     }

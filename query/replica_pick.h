@@ -73,7 +73,7 @@ size_t replica_pick_next(const struct replica_pick *p, unsigned kind, replica_se
                          uint64_t now_ns);
 /* How long the first one has until another is asked as well. UINT64_MAX: nobody knows yet. */
 uint64_t replica_pick_patience(const struct replica_pick *p, unsigned kind);
-/* The same for so many reads that are answered together. */
+/* The same for so many reads that are answered together. The first such go by single searches. */
 uint64_t replica_pick_patience_for(const struct replica_pick *p, unsigned kind, uint32_t reads);
 /* Whether a second call may be made now, which counts from here on. */
 bool replica_pick_may_repeat(struct replica_pick *p);

@@ -185,6 +185,17 @@ static void test_a_round_is_hedged_as_one_read(void **state)
     assert_int_equal(w->asked[1], 0);
 }
 
+static void test_the_first_round_has_the_patience_of_single_searches(void **state)
+{
+    struct world *w = *state;
+    const struct query_context ctx = { .clock = &w->clock.clock,
+                                       .deadline_ns = w->clock.now_ns + DEADLINE_NS,
+                                       .arena = &w->arena };
+    struct query_answer answer;
+    assert_int_equal(query_run(w->collection, &ctx, &nearest, &answer, NULL), SHOAL_OK);
+    assert_int_equal(run_round(w, STALLED, WELL, SHOAL_OK), ROUND);
+}
+
 static void test_a_round_has_one_deadline(void **state)
 {
     struct world *w = *state;
@@ -249,6 +260,7 @@ int main(void)
         TEST(test_a_round_asks_one_replica),
         TEST(test_a_round_leaves_a_dead_replica_for_the_next),
         TEST(test_a_round_is_hedged_as_one_read),
+        TEST(test_the_first_round_has_the_patience_of_single_searches),
         TEST(test_a_round_has_one_deadline),
         TEST(test_rounds_for_other_nodes_are_as_long_as_may_be),
         TEST(test_work_of_this_process_is_dealt_among_the_cores),
