@@ -31,30 +31,36 @@ static bool has_forecast(const struct shard_request *q)
            s->groups.key.len == 0 && s->text.key.len == 0 && q->formula_json.len == 0;
 }
 
-bool node_search_forecast(struct node *n, const struct shard_request *q, struct node_forecast *out)
+bool node_search_forecast(struct node *n, struct node_search *s)
 {
-    *out = (struct node_forecast){ .us = 0 };
+    const struct shard_request *q = &s->request;
     if (!has_forecast(q)) {
         return false;
     }
+    s->likeness = search_likeness(q);
     SCOPED_LOCK(&n->mutex);
     const struct node_shard *h = node_shards__find(&n->shards, q->shard);
-    if (h != NULL && h->shard != NULL && !h->busy) {
-        out->us = atomic_load_explicit(&h->search_us[is_plain(q)], memory_order_relaxed);
-        out->is_reliable = out->us > 0 && is_plain(q) && !q->fresh.latest &&
-                           q->fresh.since <= shard_applied(h->shard);
-    }
+    const bool is_open = h != NULL && !h->busy && h->shard != NULL;
+    s->us = is_open ? search_times_get(&h->search_times, s->likeness) : 0;
+    s->is_reliable = s->us > 0 && is_plain(q) && !q->fresh.latest &&
+                     q->fresh.since <= shard_applied(h->shard);
     return true;
 }
 
-/* A time also has what the thread has waited for a core. So the forecast falls at once, and rises
- * only as far as several times confirm. */
-static void note_time(struct node_shard *h, const struct shard_request *q, uint64_t took_ns)
+/* Divides the time of searches that ran together as their forecasts have it. */
+static void note_times(struct node_shard *h, struct node_search *const *list, size_t len,
+                       uint64_t took_ns)
 {
-    atomic_uint *forecast = &h->search_us[is_plain(q)];
-    const uint64_t was = atomic_load_explicit(forecast, memory_order_relaxed);
-    const uint64_t us = MIN((took_ns / 1000) + 1, was > 0 ? 2 * was : UINT16_MAX);
-    atomic_store_explicit(forecast, (unsigned)MIN(us, UINT16_MAX), memory_order_relaxed);
+    uint64_t all_us = 0;
+    for (size_t i = 0; i < len; i++) {
+        all_us += MAX(list[i]->us, 1);
+    }
+    for (size_t i = 0; i < len; i++) {
+        if (i == 0 || list[i]->likeness != list[i - 1]->likeness) {
+            search_times_note(&h->search_times, list[i]->likeness,
+                              took_ns * MAX(list[i]->us, 1) / all_us / 1000);
+        }
+    }
 }
 
 /* --- answers ---------------------------------------------------------------------------------- */
@@ -112,13 +118,13 @@ static enum shoal_err search_shard(struct node *n, struct node_search *const *li
     }
     const uint64_t begun_ns = clock_mono_ns(node_clock(n));
     node_shard__answer_all(h, jobs, jobs_len);
-    const uint64_t took_ns = (clock_mono_ns(node_clock(n)) - begun_ns) / jobs_len;
+    const uint64_t took_ns = clock_mono_ns(node_clock(n)) - begun_ns;
     node_use_note(h);
-    if (jobs[0].answer->rc == SHOAL_OK) {
-        note_time(h, jobs[0].request, took_ns);
+    if (jobs_len == len && answers[0].rc == SHOAL_OK) {
+        note_times(h, list, len, took_ns);
     }
     for (size_t i = 0; i < jobs_len; i++) {
-        jobs[i].answer->took_ns = took_ns;
+        jobs[i].answer->took_ns = took_ns / jobs_len;
         put_answer(h, list[places[i]], &jobs[i], &replies[places[i]]);
     }
     return SHOAL_OK;

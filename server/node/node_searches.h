@@ -17,17 +17,14 @@ struct node_search {
     struct transport_exchange *exchange;
     struct frame frame;
     struct shard_request request; /* as the frame has it */
+    /* node_search_forecast sets these. */
+    uint64_t likeness; /* search_times.h */
+    unsigned us;       /* what searches like it have lately taken; 0: it is not known */
+    bool is_reliable;  /* No filter, effort or wait can make it take much longer than that. */
 };
 
-struct node_forecast {
-    unsigned us; /* what searches like it have lately taken; 0: it is not known */
-    /* No filter, effort or wait makes it take much longer than those. So it may run ahead of a
-     * search of another request. */
-    bool is_reliable;
-};
-
-/* Only approximate searches by one dense vector have a forecast. Returns whether `q` is one. */
-bool node_search_forecast(struct node *n, const struct shard_request *q, struct node_forecast *out);
+/* Only approximate searches by one dense vector have a forecast. Returns whether this is one. */
+bool node_search_forecast(struct node *n, struct node_search *s);
 
 /* As node_answer for each of up to NODE_SEARCHES_MAX searches that have a forecast, and have come
  * over one connection. The list is reordered. */

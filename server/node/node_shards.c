@@ -98,8 +98,7 @@ void node_shards__touch(struct node_shards *s, struct node_shard *h)
     if (is_linked(s, h)) {
         node_shards__closed(s, h);
     } else { /* Its first search may have to wait for the leader, or for the disk. */
-        h->search_us[0] = 0;
-        h->search_us[1] = 0;
+        search_times_clear(&h->search_times);
     }
     h->older = s->newest;
     *(s->newest == NULL ? &s->oldest : &s->newest->newer) = h;

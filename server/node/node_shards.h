@@ -6,6 +6,7 @@
 #include "base/err.h"
 #include "server/catalog/catalog.h"
 #include "server/node/replica_lag.h"
+#include "server/node/search_times.h"
 #include "shard/shard.h"
 
 #include <stdbool.h>
@@ -44,10 +45,10 @@ struct node_shard {
     bool is_part;      /* of a shard that is being split: nobody reads it yet */
     bool has_begun;    /* to serve: it has caught up since it was opened */
     uint64_t split_ns; /* others have taken over: it is to leave then (real monotonic clock) */
-    struct replica_lag lag;   /* any thread's */
-    _Atomic uint64_t used_ms; /* of the wall clock (node_use.h); 0: not since the start */
-    atomic_uint search_us[2]; /* forecasts (node_searches.h) of other and of plain searches */
-    uint64_t saved_ms;        /* what its directory says of that; 0: not read yet */
+    struct replica_lag lag;           /* any thread's */
+    _Atomic uint64_t used_ms;         /* of the wall clock (node_use.h); 0: not since the start */
+    struct search_times search_times; /* any thread's */
+    uint64_t saved_ms;                /* what its directory says of that; 0: not read yet */
     struct node_shard *older, *newer; /* among the open ones */
 };
 

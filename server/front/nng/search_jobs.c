@@ -17,9 +17,9 @@ struct search_job {
     struct search_job *next;
     struct node *node;
     const struct clock *clock;
-    const void *message; /* of its first search */
-    bool is_mixed;       /* It has searches of other messages or shards than the first. */
-    bool is_reliable;    /* All its forecasts are. */
+    const void *message; /* that all its searches are parts of, to one shard; NULL: none */
+    bool is_alike;       /* All are like the first. */
+    bool is_reliable;    /* All their forecasts are. */
     unsigned us;
     size_t len;
     struct node_search *list[NODE_SEARCHES_MAX];
@@ -50,25 +50,36 @@ static void run_job(void *arg)
     job_free(job);
 }
 
-static bool is_like_first(const struct search_job *job, const struct node_search *s,
-                          const void *message)
+static bool is_like_first(const struct search_job *job, const struct node_search *s)
+{
+    const struct shard_request *first = &job->list[0]->request;
+    return job->list[0]->likeness == s->likeness && first->shard == s->request.shard &&
+           first->fresh.latest == s->request.fresh.latest &&
+           first->fresh.since == s->request.fresh.since;
+}
+
+static bool is_of_bundle(const struct search_job *job, const struct node_search *s,
+                         const void *message)
 {
     return job->message == message && job->list[0]->request.shard == s->request.shard;
 }
 
-static bool has_room(const struct search_jobs *jobs, const struct search_job *job,
-                     const struct node_search *s, struct node_forecast forecast,
-                     const void *message)
+static unsigned us_of(const struct node_search *s)
 {
-    if (job->base.turn.flow != s->request.flow || job->len == NODE_SEARCHES_MAX) {
+    return s->us > 0 ? s->us : JOB_US;
+}
+
+static bool has_room(const struct search_jobs *jobs, const struct search_job *job,
+                     const struct node_search *s, const void *message)
+{
+    const unsigned us = job->us + us_of(s);
+    if (job->base.turn.flow != s->request.flow || job->len == NODE_SEARCHES_MAX || us > JOB_US) {
         return false;
     }
-    const unsigned us = job->us + (forecast.us > 0 ? forecast.us : JOB_US);
-    if (!job->is_mixed && is_like_first(job, s, message)) {
-        return us <= JOB_US;
+    if (is_of_bundle(job, s, message) || (job->is_alike && is_like_first(job, s))) {
+        return true;
     }
-    return job->is_reliable && forecast.is_reliable &&
-           us <= (jobs->is_burst ? JOB_US : UNSHARED_US);
+    return job->is_reliable && s->is_reliable && (jobs->is_burst || us <= UNSHARED_US);
 }
 
 /* Returns NULL without memory. */
@@ -81,6 +92,7 @@ static struct search_job *add_job(struct search_jobs *jobs, uint64_t flow, const
                                     .node = jobs->node,
                                     .clock = jobs->clock,
                                     .message = message,
+                                    .is_alike = true,
                                     .is_reliable = true };
         jobs->first = job;
     }
@@ -94,26 +106,27 @@ bool search_jobs_add(struct search_jobs *jobs, struct transport_exchange *x, con
         return false;
     }
     struct arena none = arena_make(0); /* A search with a forecast is read in place. */
-    struct node_forecast forecast;
     SCOPED(mem_free) struct node_search *s = mem_alloc(sizeof(*s));
     if (s == NULL || wire_decode_shard(f, &none, &s->request, NULL) != SHOAL_OK ||
-        !node_search_forecast(jobs->node, &s->request, &forecast)) {
+        !node_search_forecast(jobs->node, s)) {
         return false;
     }
     s->exchange = x;
     s->frame = *f;
     struct search_job *job = jobs->first;
-    while (job != NULL && !has_room(jobs, job, s, forecast, message)) {
+    while (job != NULL && !has_room(jobs, job, s, message)) {
         job = job->next;
     }
     job = job != NULL ? job : add_job(jobs, s->request.flow, message);
     if (job == NULL) {
         return false;
     }
-    job->is_mixed = job->is_mixed || (job->len > 0 && !is_like_first(job, s, message));
-    job->is_reliable = job->is_reliable && forecast.is_reliable;
-    job->us += forecast.us > 0 ? forecast.us : JOB_US;
-    job->list[job->len++] = TAKE(s);
+    job->list[job->len++] = s;
+    job->message = is_of_bundle(job, s, message) ? message : NULL;
+    job->is_alike = job->is_alike && is_like_first(job, s);
+    job->is_reliable = job->is_reliable && s->is_reliable;
+    job->us += us_of(s);
+    s = NULL;
     return true;
 }
 

@@ -6,8 +6,8 @@
  *     - A job is one tenant's, and takes its turn in the queue as any request does.
  *     - Its searches are forecast to take a millisecond together (server/node/node_searches.h).
  *       A lone message gets a thread for each shard that is worth one.
- *     - Searches of different requests, or of different shards, need reliable forecasts. The parts
- *       of a bundle to one shard do not, since the bundle's reply waits for all of them anyway.
+ *     - Their forecasts are reliable, or what may hold up one would hold up the others anyway: they
+ *       go to one shard, and are parts of one bundle or differ only in their vectors.
  *
  * Nothing is kept for a later message.
  *

@@ -34,6 +34,7 @@ struct fixture {
     struct search_jobs jobs;
     struct asked asked[SEARCHES_MAX];
     size_t len;
+    unsigned us;
 };
 
 static void note_answer(struct transport_exchange *x, struct slice message)
@@ -88,20 +89,24 @@ static int teardown(void **state)
     return 0;
 }
 
-/* Begins what a connection brings, while a search of each shard is forecast to take so long. */
+/* Begins what a connection brings, while each search is forecast to take so long. */
 static void begin(struct fixture *f, bool is_burst, unsigned us)
 {
-    struct node *node = engine_node(f->engine);
-    for (size_t s = 0; s < SHARDS; s++) {
-        SCOPED(node_shard_release) struct node_shard *h = NULL;
-        assert_int_equal(
-            node_shard_acquire(node, f->collection->shards[s].id, deadline_ns(), &h, NULL),
-            SHOAL_OK);
-        h->search_us[0] = us;
-        h->search_us[1] = us;
-    }
-    f->jobs = (struct search_jobs){ .node = node, .clock = clock_real(), .is_burst = is_burst };
+    f->jobs = (struct search_jobs){ .node = engine_node(f->engine),
+                                    .clock = clock_real(),
+                                    .is_burst = is_burst };
+    f->us = us;
     f->len = 0;
+}
+
+static void set_forecast(const struct fixture *f, const struct shard_request *q)
+{
+    SCOPED(node_shard_release) struct node_shard *h = NULL;
+    assert_int_equal(node_shard_acquire(f->jobs.node, q->shard, deadline_ns(), &h, NULL), SHOAL_OK);
+    search_times_clear(&h->search_times);
+    if (f->us > 0) {
+        search_times_note(&h->search_times, search_likeness(q), f->us);
+    }
 }
 
 static struct shard_request search_of(const struct fixture *f, size_t shard)
@@ -120,6 +125,7 @@ static bool add(struct fixture *f, struct shard_request q, const void *bundle)
     struct asked *a = &f->asked[f->len];
     const struct wire_meta meta = { .timeout_ms = WAIT_MS, .trace_id = f->len + 1 };
     struct frame frame;
+    set_forecast(f, &q);
     *a = (struct asked){ .exchange.transport = &noting, .message = buf_make(WIRE_MESSAGE_MAX) };
     assert_int_equal(wire_encode_shard(&a->message, &meta, &q), SHOAL_OK);
     assert_int_equal(frame_decode(buf_slice(&a->message), &frame, NULL), SHOAL_OK);
@@ -208,22 +214,45 @@ static void test_each_tenant_has_jobs_of_its_own(void **state)
     assert_int_equal(end(f, SHOAL_OK), 0);
 }
 
-static void test_a_search_that_may_last_holds_up_no_other_request(void **state)
+static void test_a_search_that_may_last_holds_up_only_its_like_and_its_bundle(void **state)
 {
     struct fixture *f = *state;
-    struct shard_request lasting[] = { search_of(f, 0), search_of(f, 0), search_of(f, 0) };
+    const struct shard_request plain = search_of(f, 0);
+    struct shard_request lasting[] = { plain, plain, plain };
     lasting[0].filter_json = SLICE_LIT("{\"must\":[{\"key\":\"k\",\"match\":{\"value\":1}}]}");
     lasting[1].search.params.ef = 4000;
     lasting[2].fresh.latest = true;
     for (size_t i = 0; i < sizeof(lasting) / sizeof(lasting[0]); i++) {
         begin(f, true, 10);
-        assert_int_equal(jobs_of_eight(f, lasting[i], NULL), 8);
+        assert_int_equal(jobs_of_eight(f, lasting[i], NULL), SHARDS);
         begin(f, true, 10);
-        assert_int_equal(jobs_of_eight(f, lasting[i], f), SHARDS);
+        assert_true(add(f, lasting[i], NULL) && add(f, plain, NULL));
+        assert_int_equal(end(f, SHOAL_OK), 2);
+        begin(f, true, 10);
+        assert_true(add(f, plain, f) && add(f, lasting[i], f) && add(f, plain, NULL));
+        assert_int_equal(end(f, SHOAL_OK), 2);
+        begin(f, true, 10);
+        assert_true(add(f, plain, f) && add(f, plain, NULL) && add(f, lasting[i], f));
+        assert_int_equal(end(f, SHOAL_OK), 2);
     }
     struct shard_request exact = search_of(f, 0);
     exact.search.params.exact = true;
     assert_false(add(f, exact, f));
+}
+
+static void test_a_time_is_known_only_of_searches_that_are_alike(void **state)
+{
+    struct shard_request q = search_of(*state, 0);
+    struct search_times times;
+    const uint64_t plain = search_likeness(&q);
+    search_times_clear(&times);
+    search_times_note(&times, plain, 40);
+    search_times_note(&times, plain, 3000);
+    assert_int_equal(search_times_get(&times, plain), 80);
+    search_times_note(&times, plain, 30);
+    assert_int_equal(search_times_get(&times, plain), 30);
+    q.filter_json = SLICE_LIT("{}");
+    assert_int_equal(search_times_get(&times, search_likeness(&q)), 0);
 }
 
 static void test_each_search_of_a_job_fails_by_itself(void **state)
@@ -256,7 +285,8 @@ int main(void)
         cmocka_unit_test(test_a_job_has_a_millisecond_of_work),
         cmocka_unit_test(test_a_lone_bundle_gets_a_thread_for_each_shard_that_is_worth_one),
         cmocka_unit_test(test_each_tenant_has_jobs_of_its_own),
-        cmocka_unit_test(test_a_search_that_may_last_holds_up_no_other_request),
+        cmocka_unit_test(test_a_search_that_may_last_holds_up_only_its_like_and_its_bundle),
+        cmocka_unit_test(test_a_time_is_known_only_of_searches_that_are_alike),
         cmocka_unit_test(test_each_search_of_a_job_fails_by_itself),
         cmocka_unit_test(test_a_full_queue_refuses_each_search_of_a_job),
     };
