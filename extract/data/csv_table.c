@@ -1,8 +1,8 @@
 /* Tables as text. A CSV file is a sheet without types: people write titles and dates above its
  * table, and banks the account and its balance. */
+#include "base/csv.h"
 #include "base/mem.h"
 #include "base/scan.h"
-#include "extract/data/csv.h"
 #include "extract/kind.h"
 #include "extract/office/sheet.h"
 

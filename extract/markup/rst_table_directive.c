@@ -10,7 +10,7 @@
  */
 #include "extract/markup/rst_table_directive.h"
 
-#include "extract/data/csv.h"
+#include "base/csv.h"
 #include "extract/markup/rst_cell.h"
 #include "extract/markup/rst_inline.h"
 #include "extract/markup/rst_rows.h"

@@ -1,4 +1,4 @@
-#include "extract/data/csv.h"
+#include "base/csv.h"
 
 #include "base/mem.h"
 #include "base/scan.h"

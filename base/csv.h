@@ -2,9 +2,9 @@
  *
  * The separator and the quote are found by looking which of them gives records of one length. A
  * cell in quotes may hold separators, line ends and doubled quotes; a quote that never ends, or
- * within a cell, is a character like any other. Private to the room. Threads: one. */
-#ifndef SHOAL_EXTRACT_DATA_CSV_H
-#define SHOAL_EXTRACT_DATA_CSV_H
+ * within a cell, is a character like any other. Threads: one. */
+#ifndef SHOAL_BASE_CSV_H
+#define SHOAL_BASE_CSV_H
 
 #include "base/arena.h"
 #include "base/err.h"
