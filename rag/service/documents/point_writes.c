@@ -5,6 +5,7 @@
 #include "base/order.h"
 #include "base/point/hidden_members.h"
 #include "query/own.h"
+#include "rag/backlog.h"
 #include "rag/document_keys.h"
 #include "rag/ingest/documents.h"
 #include "rag/migrate/former_ids.h"
@@ -12,6 +13,7 @@
 #include "rag/payload_index.h"
 #include "rag/service/documents/point_change.h"
 #include "rag/service/documents/point_import.h"
+#include "server/directory/directory_version.h"
 #include "server/documents/layout.h"
 #include "server/documents/payload.h"
 #include "shard/filter/filter_lookup.h"
@@ -30,6 +32,7 @@ struct point_write {
     struct query_context ctx;    /* reads the latest state */
     struct query_written *out;
     struct errbuf *why;
+    struct point_import *import; /* of the upsert that is being tried */
 };
 
 struct id_list {
@@ -350,23 +353,34 @@ static enum shoal_err add_dropped_points(const struct point_write *w, struct sli
     return add_dropped(w, old.list, old.len + old.spare, next.list, next.len + next.spare, out);
 }
 
-/* Whoever writes a list can name any point in it, so only those of the document are deleted. */
+/* Whoever writes a list can name any point in it, so only those of the document go. They become
+ * blanks in the upsert itself, so that no read sees a part of either version. If they do not fit
+ * there, they are deleted before it, so that a failure leaves no orphans. */
 static enum shoal_err delete_dropped(struct point_write *w, const struct shard_guard *guard,
                                      struct slice document, const struct id_list *ids)
 {
     struct op op = { .kind = OP_DELETE };
+    struct query_written written;
     if (ids->len == 0) {
         return SHOAL_OK;
     }
     TRY(filter_build(
         WHERE_ALL(WHERE_HAS_ID(ids->list, ids->len), WHERE_IS(PAYLOAD_DOCUMENT, document)),
         w->ctx.arena, &op.filter));
-    struct query_written written;
-    return query_write_guarded(w->c, &w->ctx, &op, guard, 1, &written, w->why);
+    if (ids->len > point_import_room(w->import) ||
+        directory_version(call_directory(w->call)) < CLUSTER_0_7) {
+        return query_write_guarded(w->c, &w->ctx, &op, guard, 1, &written, w->why);
+    }
+    const struct shard_scroll q = { .limit = (uint32_t)ids->len, .filter = op.filter };
+    struct query_records found;
+    TRY(query_scroll(w->c, &w->ctx, &q, &found, w->why));
+    for (size_t i = 0; i < found.len; i++) {
+        TRY(point_import_add(w->import, found.records[i].id, SLICE_LIT(BLANK_PAYLOAD)));
+    }
+    return SHOAL_OK;
 }
 
-/* Deletes the passages and the parts that the stored point names and the next one does not. They go
- * first, so that a failure leaves no orphans. */
+/* Deletes the passages and the parts that the stored point names and the next one does not. */
 static enum shoal_err drop_replaced(struct point_write *w, const struct shard_record *stored,
                                     struct slice next)
 {
@@ -471,9 +485,15 @@ static enum shoal_err try_change(struct point_write w, const struct id_list *ids
     TRY(check_changes(&w, &found, &guards));
     struct op op = *w.op;
     const size_t replaced = op.kind == OP_UPSERT ? guards.len : 0;
-    if (op.kind == OP_UPSERT && found.len < ids->len) {
-        TRY(point_import_prepare(w.call->gateway, w.c, &w.ctx, &op, &guards, w.why));
-    }
+    struct point_import import = { .call = w.call,
+                                   .collection = w.c,
+                                   .ctx = &w.ctx,
+                                   .why = w.why,
+                                   .op = &op,
+                                   .guards = &guards,
+                                   .has_new_points = found.len < ids->len };
+    w.import = &import;
+    TRY(op.kind == OP_UPSERT ? point_import_prepare(&import) : SHOAL_OK);
     for (size_t i = 0, g = 0; g < replaced; i++) {
         const struct shard_record *r = &found.records[i];
         if (point_id_compare(&r->id, &guards.list[g].id) == 0) {
@@ -481,7 +501,12 @@ static enum shoal_err try_change(struct point_write w, const struct id_list *ids
             g++;
         }
     }
-    return write_op(&w, &op, guards.list, guards.len);
+    TRY(point_import_finish(&import));
+    TRY(write_op(&w, &op, guards.list, guards.len));
+    if (import.has_pending) {
+        backlog_wake(w.call->gateway);
+    }
+    return SHOAL_OK;
 }
 
 static enum shoal_err change_by_ids(struct point_write *w, const struct id_list *ids)

@@ -6,7 +6,7 @@
  *
  *     a deletion of a head               deletes the document
  *     ... of the first point of a part   is refused, unless the head goes too
- *     an upsert of another such point    first deletes what only the stored one names
+ *     an upsert of another such point    also deletes what only the stored one names
  *     a change of the bookkeeping        is refused
  *
  * A filter is evaluated when its op is applied, and may then meet newer documents and hidden
