@@ -2,6 +2,7 @@
  * counting does not make threads share a cache line. */
 #include "base/mem.h"
 
+#include "base/mem_cache.h"
 #include "base/old_glibc.h"
 
 #include <malloc.h>
@@ -42,7 +43,8 @@ void *mem_alloc(size_t size)
     if (size == 0 || !may_alloc(size)) {
         return NULL;
     }
-    void *block = malloc(size);
+    void *block = size < MEM_CACHE_BLOCK_MIN ? NULL : mem_cache_take(size);
+    block = block != NULL ? block : malloc(size);
     if (block != NULL) {
         count(1);
     }
@@ -74,6 +76,14 @@ void *mem_array(size_t n, size_t size)
     return size_mul(n, size, &total) ? mem_alloc(total) : NULL;
 }
 
+static void release(void *block)
+{
+    if (!mem_cache_keep(block)) {
+        free(block);
+    }
+}
+
+/* A spare block may be larger than its owner knows, and then need not grow. */
 void *mem_realloc(void *block, size_t size)
 {
     if (block == NULL) {
@@ -82,7 +92,18 @@ void *mem_realloc(void *block, size_t size)
     if (size == 0 || !may_alloc(size)) {
         return NULL;
     }
-    return realloc(block, size);
+    const size_t old_size = size < MEM_CACHE_BLOCK_MIN ? SIZE_MAX : malloc_usable_size(block);
+    if (size <= old_size) {
+        return size >= old_size / 2 && old_size <= MEM_CACHE_BYTES_MAX ? block
+                                                                       : realloc(block, size);
+    }
+    void *larger = mem_cache_take(size);
+    if (larger == NULL) {
+        return realloc(block, size);
+    }
+    memcpy(larger, block, old_size);
+    release(block);
+    return larger;
 }
 
 void *mem_aligned(size_t size)
@@ -123,7 +144,7 @@ void mem_free(void *block)
 {
     if (block != NULL) {
         count(-1);
-        free(block);
+        release(block);
     }
 }
 
@@ -176,7 +197,7 @@ void mem_reader_at(struct mem_reader *r, const void *place)
 /* Setting a threshold ends its growing by itself. */
 void mem_return_large(void)
 {
-    (void)mallopt(M_MMAP_THRESHOLD, 256 << 10);
+    (void)mallopt(M_MMAP_THRESHOLD, MEM_CACHE_BLOCK_MIN);
     (void)mallopt(M_TRIM_THRESHOLD, 1 << 20);
 }
 

@@ -48,7 +48,7 @@ BANNED = {
 # Allowed in the one file that wraps them, and in tests and benches.
 MEMORY = ("malloc", "calloc", "realloc", "reallocarray", "free", "strdup", "strndup", "asprintf",
           "vasprintf", "posix_memalign", "aligned_alloc")
-MEMORY_HOMES = {Path("base/mem.c")}
+MEMORY_HOMES = {Path("base/mem.c"), Path("base/mem_cache.c")}
 # Waiting for time to pass is no synchronisation; base/ wraps the clock.
 SLEEPS = ("sleep", "usleep", "nanosleep", "clock_nanosleep")
 # A request that blocks in one of these keeps its slot, and a few such requests stop all others.

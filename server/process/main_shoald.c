@@ -2,8 +2,10 @@
  *
  * Exit codes: 0 ended as asked, 1 it could not start or go on, 2 the options are wrong. */
 #include "base/clock.h"
+#include "base/job.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/mem_cache.h"
 #include "server/crash_mark.h"
 #include "server/process/descriptors.h"
 #include "server/process/options.h"
@@ -206,6 +208,34 @@ static enum shoal_err start(const struct program *program, struct process **out,
     return process_open(o, program->argv[0], clock_real(), out, why);
 }
 
+/* A spare block goes back to the system after one or two of these periods. */
+#define SPARE_AGE_MS 1000
+
+static struct job spare_aging;
+
+static void age_spares_later(void)
+{
+    job_wake_in(&spare_aging, SPARE_AGE_MS);
+}
+
+static enum shoal_err age_spares(void *arg, struct errbuf *why)
+{
+    (void)arg;
+    (void)why;
+    if (mem_cache_age()) {
+        age_spares_later();
+    }
+    return SHOAL_OK;
+}
+
+static enum shoal_err keep_spares(struct errbuf *why)
+{
+    spare_aging = (struct job){ .name = "spares", .run = age_spares, .first_ms = JOB_WHEN_WOKEN };
+    TRY(job_start(&spare_aging, why));
+    mem_cache_enable(age_spares_later);
+    return SHOAL_OK;
+}
+
 static int run_server(const struct program *program)
 {
     struct options reloaded = { 0 };
@@ -219,12 +249,15 @@ static int run_server(const struct program *program)
                     &why);
     }
     rc = await_ready(p, clock, &why);
+    rc = rc == SHOAL_OK ? keep_spares(&why) : rc;
     if (rc == SHOAL_OK) {
         tell_ready(p, clock_mono_ms(clock) - start_ms);
         rc = serve(program, clock, p, &reloaded, &why);
     }
     log_info("ending", LOG_STR("name", process_name(p)));
     process_close(p);
+    mem_cache_enable(NULL);
+    job_stop(&spare_aging);
     options_release(&reloaded);
     log_info("ended");
     return rc == SHOAL_OK || rc == SHOAL_ECANCELED ? 0 : fail(EXIT_FAILED, rc, &why);
