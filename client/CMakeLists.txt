@@ -28,6 +28,8 @@ foreach(part common network embedded cli)
 endforeach()
 shoal_optimise(client_common COLD)
 shoal_optimise(client_cli COLD)
+shoal_hot_files(cli/transfer/numbers.c)
+target_link_libraries(client_cli PRIVATE Shoal::zlib)
 
 # shoal_client_library(<target> <output name> <source or object>... LINKS <target>...)
 function(shoal_client_library target output)
@@ -86,6 +88,6 @@ endif()
 shoal_program(shoal
     SOURCES $<TARGET_OBJECTS:client_cli> ${rag_cli}
     ROOMS client extract
-    LINKS ${parquet} Shoal::edit)
+    LINKS ${parquet} Shoal::edit Shoal::zlib)
 shoal_optimise(shoal COLD)
 shoal_install(shoal "${CMAKE_INSTALL_BINDIR}")

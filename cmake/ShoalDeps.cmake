@@ -84,7 +84,7 @@ set_target_properties(Shoal::lmdb PROPERTIES
     IMPORTED_LOCATION "${SHOAL_LMDB_DIR}/lib/liblmdb.a"
     INTERFACE_INCLUDE_DIRECTORIES "${SHOAL_LMDB_DIR}/include"
     INTERFACE_LINK_LIBRARIES Threads::Threads)
-set(_libraries OpenBlas Microhttpd Gnutls Deflate Zstd Simdjson Xxhash Utf8proc
+set(_libraries OpenBlas Microhttpd Gnutls Deflate Zlib Zstd Simdjson Xxhash Utf8proc
     Uchardet Stemmer Curl Hiredis Faiss Nng Nghttp2)
 if(NOT SHOAL_CORE)
     list(APPEND _libraries Sqlite CmarkExtensions Cmark Gumbo Expat Minizip Pdfium Llama Edit)

@@ -84,6 +84,7 @@ THIRD_PARTY = {
     "nghttp2/": "server",
     "libdeflate.h": ("server", "extract", "text"),
     "zstd.h": "server",
+    "zlib.h": "client",
     "sqlite3.h": "rag",
     "cmark": "text",
     "gumbo": "text",

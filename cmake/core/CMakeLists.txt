@@ -23,7 +23,8 @@ shoal_program(core_shoald
 shoal_program(core_shoal
     SOURCES $<TARGET_OBJECTS:client_cli> $<TARGET_OBJECTS:client_common> ${engine}
         "${client}/cli/no_module.c" "${client}/cli/transfer/no_parquet.c"
-    ROOMS no_module http)
+    ROOMS no_module http
+    LINKS Shoal::zlib)
 foreach(program shoald shoal)
     set_target_properties(core_${program} PROPERTIES OUTPUT_NAME ${program})
     shoal_install(core_${program} "${CMAKE_INSTALL_BINDIR}")

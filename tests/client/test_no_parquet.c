@@ -16,13 +16,12 @@ static void test_files_are_refused_with_what_to_do(void **state)
     (void)state;
     char text[200] = "";
     const struct parquet_why why = { .text = text, .len = sizeof(text) };
-    const struct slice vector = slice_from_str("vector");
-    uint64_t rows = 1;
-    assert_null(parquet_open("points.parquet", &rows, &why));
-    assert_int_equal(rows, 0);
+    struct parquet_file file = { .rows = 1 };
+    assert_null(parquet_open(SLICE_LIT("PAR1"), NULL, 0, &file, &why));
+    assert_int_equal(file.rows, 0);
     assert_non_null(strstr(text, "`make`"));
     text[0] = '\0';
-    assert_null(parquet_create("points.parquet", &vector, 1, true, &why));
+    assert_null(parquet_create("points.parquet", &(struct parquet_layout){ 0 }, &why));
     assert_non_null(strstr(text, "`make`"));
 }
 

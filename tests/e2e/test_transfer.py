@@ -69,7 +69,7 @@ def same_bits(a, b):
     return a.dtype == b.dtype and a.shape == b.shape and a.tobytes() == b.tobytes()
 
 
-def test_lines_carry_everything_there_is(server, tmp_path):
+def test_an_export_carries_everything_there_is(server, tmp_path):
     """Vectors of every kind, ids of both, points that lack some of the vectors, any payload."""
     make(server, "kinds", vectors={"a": {"size": 3, "distance": "Cosine"},
                                    "many": {"size": 2, "distance": "Dot",
@@ -92,6 +92,15 @@ def test_lines_carry_everything_there_is(server, tmp_path):
     make(server, "copy", vectors=info["vectors"], sparse_vectors=info["sparse_vectors"])
     shoal(server, "import", "copy", stdin=out)
     assert shoal(server, "export", "copy")[0] == out
+    # And by way of Parquet into a new one.
+    shoal(server, "export", "kinds", tmp_path / "kinds.parquet")
+    server.call("DELETE", "/collections/copy")
+    shoal(server, "import", "copy", tmp_path / "kinds.parquet")
+    assert shoal(server, "export", "copy")[0] == out
+    table = pyarrow.parquet.read_table(tmp_path / "kinds.parquet").to_pydict()
+    assert table["id"] == [str(p["id"]) for p in points]
+    assert table["words"][1]["indices"] == [7, 2**32 - 1] and table["words"][0] is None
+    assert table["many"][:2] == [None, None] and numpy.allclose(table["many"][2], [[1, 2], [.3, 4]])
 
 
 def test_points_without_vectors_make_a_collection_without_vectors(server):
@@ -109,7 +118,7 @@ def test_points_come_back_bit_by_bit(server, floats, tmp_path, ending):
     path = tmp_path / f"points.{ending}"
     server.call("DELETE", "/collections/back")
     shoal(server, "export", "floats", path)
-    _, said = shoal(server, "--distance", "Euclid", "import", "back", path)
+    _, said = shoal(server, "import", "back", path)
     assert "created the collection back" in said and f"{len(floats[0])} points" in said
     assert shoal(server, "export", "back")[0] == shoal(server, "export", "floats")[0]
     assert not path.with_name(path.name + ".partial").exists()
@@ -265,17 +274,17 @@ def test_one_of_several_vectors_and_filters(server, tmp_path):
     ("cut.npy", b"\x93NUMPY\x01\x00\x10\x00", "damaged"),
     ("none.npy", b"", "no .npy file"),
     ("none.fvecs", b"", "empty"),
-    ("cut.fvecs", b"\x02\x00\x00\x00\x00\x00", "ends within row 0"),
+    ("cut.fvecs", b"\x02\x00\x00\x00\x00\x00", "row 1: the file ends within this row"),
     ("huge.fvecs", b"\xff\xff\xff\x7f", "components"),
     ("none.parquet", b"", "none.parquet: "),
     ("junk.parquet", b"PAR1" + bytes(200) + b"\x40\x00\x00\x00PAR1", "junk.parquet: "),
     ("x.txt", b"x", "the format is not known"),
-    ("x.jsonl", b"1\n", "the first line"),
-    ("x.jsonl", b"[1]\n", "the first element"),
+    ("x.jsonl", b"1\n", "line 1: a row is an object"),
+    ("x.jsonl", b"[1]\n", "element 1: a row is an object"),
     ("x.jsonl", b'{"id": 1, "text": "Some words."}\n', "shoal ingest"),
     ("x.jsonl", b'{"id": 1, "vector": [NaN]}\n', "line 1: NaN is no JSON value"),
     ("x.json", b'[{"id": 1, "vector": [1]', "ends in the middle of the list"),
-    ("x.jsonl", '{"id": 1}'.encode("utf-16"), "UTF-16"),
+    ("x.jsonl", '{"id": "\u00e9", "vector": [0.5]}'.encode("latin-1"), "--encoding"),
     ("x.jsonl", b"\x1f\x8b\x08", "compressed"),
 ])
 def test_files_that_are_none_are_refused(server, tmp_path, name, content, why):
@@ -320,10 +329,10 @@ def test_fields_beside_id_and_vector_become_the_payload(server):
     server.call("DELETE", "/collections/flat")
     fields = {"body": 'Fähre "Tern"', "metadata": {"year": 2024}, "n": 2**64 - 1, "none": None}
     lines = [{"id": 1, "vector": [0.5, 0.25], **fields},
-             {"id": 2, "vector": [1, 0], "payload": {"a": 1}, "lost": 1, "too": 2},
-             {"id": 3, "vector": [0, 1], "payload": {"a": 2}, "lost": 1}]
+             {"id": 2, "vector": [1, 0], "payload": {"a": 1}, "beside": 1, "too": 2},
+             {"id": 3, "vector": [0, 1], "payload": {"a": 2}, "a": 1}]
     _, said = shoal(server, "import", "flat", stdin="\n".join(map(json.dumps, lines)).encode())
     stored = server.ok("POST", "/collections/flat/points/scroll", {"limit": 9})["points"]
-    assert [p["payload"] for p in stored] == [fields, {"a": 1}, {"a": 2}]
-    assert said.count('"lost"') == said.count('"too"') == 1 and "line 2" in said
-    assert "body" not in said
+    assert [p["payload"] for p in stored] == [fields, {"a": 1, "beside": 1, "too": 2},
+                                              {"a": 2, "row_a": 1}]
+    assert said.count('"row_"') == 1

@@ -24,7 +24,13 @@ const struct config_option cli_options[] = {
       .help =
           "How long one request may take (ingest: 1h unless given, since texts are embedded)." },
     { OPTION("vector", CONFIG_STRING, "JSON", NULL),
-      .help = "search: a query vector, instead of a text: 0.2,0.8." },
+      .help = "search, import: a query vector instead of a text: 0.2,0.8; for import, the columns "
+              "with vectors, each as [NAME=]PATH[:TYPE], with commas between them." },
+    { OPTION("id", CONFIG_STRING, "PATH", NULL),
+      .help = "import: the column with the ids, such as meta.key; '' takes none." },
+    { OPTION("first-id", CONFIG_U64, "N", NULL),
+      .help =
+          "import of .npy and .fvecs: the id of the first row; by default the first free one." },
     { OPTION("rerank", CONFIG_BOOL, NULL, NULL),
       .help = "search, context: false skips the reranker, and true waits longer for a busy one." },
     { OPTION("rerank-depth", CONFIG_U64, "N", NULL), .min = 1, .max = 64,
@@ -63,9 +69,12 @@ const struct config_option cli_options[] = {
     { FLAG("write"), .help = "mcp: also offers the tools that store and delete documents." },
     { FLAG("brief"), .help = "mcp: search and ask give short texts by default." },
     { FLAG("dry-run"),
-      .help = "cluster, model shrink, model adapt: shows what would happen, and changes nothing." },
+      .help = "cluster, import, model shrink, model adapt: shows what would happen, and changes "
+              "nothing." },
     { FLAG("force"),
-      .help = "embedder switch, rollback: continues even if points lack their vector." },
+      .help =
+          "embedder switch, rollback, import: continues even if points lack their vector; for "
+          "import, even if the collection differs from the export, or documents lack passages." },
     { OPTION("points", CONFIG_STRING, "LIST", NULL),
       .help = "erase: the ids of points, with commas between them." },
     { FLAG("yes"), .help = "cluster recover: does not ask for confirmation." },
@@ -93,8 +102,9 @@ const struct config_option cli_options[] = {
     { OPTION("distance", CONFIG_STRING, "NAME", "Cosine"),
       .help = "collection create, import: Cosine, Dot, Euclid or Manhattan." },
     { OPTION("format", CONFIG_STRING, "NAME", NULL),
-      .help = "export, import, read: jsonl, parquet, npy or fvecs, if the file's name does not "
-              "show it; for read, markdown, text or blocks." },
+      .help =
+          "export, import, read: jsonl, csv, parquet, npy or fvecs, if the file's name does not "
+          "show it; for read, markdown, text or blocks." },
     { OPTION("filter", CONFIG_STRING, "JSON", NULL),
       .help = "export, search, context, ask, chat, eval, grep, outline, read, tables, sql, "
               "documents: only the points or documents that match." },
@@ -102,14 +112,16 @@ const struct config_option cli_options[] = {
       .help = "export, import: the vector to use, if points have several." },
     { OPTION("ids", CONFIG_STRING, "FILE", NULL),
       .help = "export, import of .npy and .fvecs: a .npy list with the ids of the vectors. Without "
-              "it a vector's id is its row's number, from 0." },
+              "it the rows are numbered." },
     { FLAG("resume"), .help = "export to .jsonl: resumes an interrupted export." },
     { OPTION("skip", CONFIG_U64, "N", "0"), .help = "import: skips the first N lines or rows." },
     { OPTION("shard-key", CONFIG_STRING, "KEY", NULL),
-      .help = "ingest, mirror, search, context, ask, eval: only the documents of this shard key, "
+      .help = "import, ingest, mirror, search, context, ask, eval: only the documents of this "
+              "shard key, "
               "such as a "
               "tenant, "
-              "region or month. ingest creates a missing key in a collection that has such keys "
+              "region or month. import and ingest create a missing key in a collection that has "
+              "such keys "
               "(\"sharding_method\": \"custom\") or is new." },
     { FLAG("sync"), .help = "ingest: removes documents whose files have left the named folders." },
     { FLAG("allow-empty"),
@@ -170,7 +182,8 @@ const struct config_option cli_options[] = {
           "ingest, source add, FOLDER: the languages of scans and pictures as Tesseract names them "
           "(deu+eng), auto to detect them, or off. The default is SHOAL_OCR, or else auto." },
     { OPTION("encoding", CONFIG_STRING, "NAME", NULL),
-      .help = "ingest, mirror, source add, FOLDER: the encoding of files that are not UTF-8 and "
+      .help = "import, ingest, mirror, source add, FOLDER: the encoding of files that are not "
+              "UTF-8 and "
               "declare none, such as windows-1252, cp850 or utf-16le. By default it is guessed." },
     { OPTION("include", CONFIG_STRING, "PATTERN", NULL), .repeats = true, .in_lines = true,
       .help = "ingest, mirror, source add, FOLDER: only the files that match: '*.pdf'; ingest "
@@ -186,8 +199,9 @@ const struct config_option cli_options[] = {
     { OPTION("every", CONFIG_DURATION_MS, "TIME", NULL), .min = 1000,
       .help = "source add: the time between two listings; for a remote 5m unless given." },
     { OPTION("datatype", CONFIG_STRING, "NAME", "float32"),
-      .help = "collection create: how vectors are stored: float32, float16 (half the space) or "
-              "uint8 (a quarter, for integers from 0 to 255)." },
+      .help =
+          "collection create, import: how vectors are stored: float32, float16 (half the space) or "
+          "uint8 (a quarter, for integers from 0 to 255)." },
     { OPTION("embedder", CONFIG_STRING, "MODEL", NULL),
       .help = "collection create: the model that embeds its documents, if not the default." },
     { OPTION("local-only", CONFIG_BOOL, NULL, "false"),

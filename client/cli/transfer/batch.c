@@ -1,97 +1,283 @@
 #include "client/cli/transfer/batch.h"
 
-#include "client/cli/core/request.h"
-#include "client/cli/transfer/transfer.h"
+#include <stdlib.h>
 
-#include <assert.h>
-#include <inttypes.h>
-#include <stdio.h>
+/* A batch is sent when it has so much. */
+#define FULL_POINTS 4096u
+#define FULL_BYTES (4u << 20)
+/* Points that go together may be far more than that. */
+#define ARRAY_BYTES_MAX (1u << 30)
 
-/* A last point may be as long as a line. */
-#define TEXT_MAX (BATCH_BYTES_MAX + TRANSFER_LINE_MAX + 1u)
-#define FRAME_MAX 32u
+struct batch_entry {
+    struct point_origin origin;
+    bool has_more;
+    bool has_vectors;
+    bool must_be_new;
+};
 
-int batch_init(struct point_batch *b, struct cli *cli, const char *what)
+#define ITEMS(type, array) ((type *)(void *)(array).data)
+
+static void each_array(struct point_batch *b, void (*visit)(struct buf *array))
 {
-    struct errbuf why = { 0 };
-    *b = (struct point_batch){ .cli = cli, .what = what, .text = buf_make(TEXT_MAX) };
-    return cli_report(cli_path(cli, "/collections/{collection}/points?wait=true", b->path, &why),
-                      &why);
+    visit(&b->ids);
+    visit(&b->payloads);
+    visit(&b->shard_keys);
+    visit(&b->entries);
+    for (struct batch_column *c = b->columns; c < b->columns + TRANSFER_VECTORS_MAX; c++) {
+        visit(&c->values);
+        visit(&c->indices);
+        visit(&c->offsets);
+        visit(&c->present);
+    }
+}
+
+static void init_array(struct buf *array)
+{
+    buf_init(array, ARRAY_BYTES_MAX);
+}
+
+void batch_init(struct point_batch *b, const struct cli *cli,
+                const struct export_description *collection)
+{
+    *b = (struct point_batch){ .cli = cli,
+                               .collection = collection,
+                               .texts = arena_make(ARRAY_BYTES_MAX) };
+    each_array(b, init_array);
 }
 
 void batch_release(struct point_batch *b)
 {
-    buf_release(&b->text);
+    each_array(b, buf_release);
+    arena_release(&b->texts);
 }
 
-static size_t begin_of(const struct point_batch *b, size_t i)
+/* --- counting --------------------------------------------------------------------------------- */
+
+struct keyed_id {
+    const char *key; /* NULL: none */
+    struct shoal_id id;
+};
+
+static int compare_keys(const struct keyed_id *a, const struct keyed_id *b)
 {
-    return i == 0 ? 0 : b->ends[i - 1];
+    return a->key == NULL ? 0 : strcmp(a->key, b->key);
 }
 
-/* One request with the points from..to-1. */
-static int put(struct point_batch *b, size_t from, size_t to, char why[SHOAL_WHY_MAX])
+static int compare_keyed_ids(const void *a, const void *b)
+{
+    const int order = compare_keys(a, b);
+    return order != 0 ? order
+                      : point_compare_ids(&((const struct keyed_id *)a)->id,
+                                          &((const struct keyed_id *)b)->id);
+}
+
+static int count_missing(const struct point_batch *b, const char *key, const struct shoal_id *ids,
+                         size_t len, size_t *out, char *why)
 {
     struct patience patience = { .clock = b->cli->clock };
-    SCOPED(buf_release) struct buf body = buf_make(TEXT_MAX + FRAME_MAX);
-    int status = SHOAL_E_NO_MEMORY;
-    const size_t begin = begin_of(b, from);
-    (void)buf_append_str(&body, "{\"points\":[");
-    (void)buf_append(&body, b->text.data + begin, b->ends[to - 1] - begin - 1);
-    (void)buf_append_str(&body, "]}");
-    const char *text = buf_cstr(&body);
-    (void)snprintf(why, SHOAL_WHY_MAX, "%s", err_text(body.failed));
-    while (text != NULL) {
-        char *json = NULL;
-        status = shoal_call(b->cli->db, "PUT", b->path, text, &json, why);
-        shoal_text_free(json);
-        if (!transfer_again(&patience, status, why)) {
-            break;
+    struct shoal_result *found = NULL;
+    int status = SHOAL_E_OK;
+    do {
+        status = shoal_get_block(b->cli->db, b->cli->subject, ids, len,
+                                 &(struct shoal_select){ .shard_key = key }, &found, why);
+    } while (transfer_again(&patience, status, why));
+    *out += status == SHOAL_E_OK ? len - found->points.len : 0;
+    shoal_result_free(found);
+    return status;
+}
+
+/* Counts the distinct ids of the block that the collection lacks. */
+static int count_new(struct point_batch *b, const struct shoal_block *block, size_t *out, char *why)
+{
+    struct keyed_id *sorted = arena_array(&b->texts, block->len, sizeof(*sorted));
+    struct shoal_id *ids = arena_array(&b->texts, block->len, sizeof(*ids));
+    if (sorted == NULL || ids == NULL) {
+        (void)slice_put(why, SHOAL_WHY_MAX, 0, slice_from_str(err_text(SHOAL_ENOMEM)));
+        return SHOAL_E_NO_MEMORY;
+    }
+    for (size_t i = 0; i < block->len; i++) {
+        sorted[i] = (struct keyed_id){ block->shard_keys == NULL ? NULL : block->shard_keys[i],
+                                       block->ids[i] };
+    }
+    qsort(sorted, block->len, sizeof(*sorted), compare_keyed_ids);
+    int status = SHOAL_E_OK;
+    for (size_t i = 0, len = 0; status == SHOAL_E_OK && i < block->len; i++) {
+        if (len == 0 || point_compare_ids(&ids[len - 1], &sorted[i].id) != 0) {
+            ids[len++] = sorted[i].id;
+        }
+        if (i + 1 == block->len || compare_keys(&sorted[i], &sorted[i + 1]) != 0) {
+            status = count_missing(b, sorted[i].key, ids, len, out, why);
+            len = 0;
         }
     }
     return status;
 }
 
-/* A batch as a whole is too big, or one of its points is wrong: the halves tell. */
-static bool halves_may_pass(int status)
+/* --- sending ---------------------------------------------------------------------------------- */
+
+static struct shoal_block part_of(const struct point_batch *b, size_t from, size_t to,
+                                  struct shoal_vectors vectors[TRANSFER_VECTORS_MAX])
 {
-    return status == SHOAL_E_INVALID || status == SHOAL_E_TOO_BIG;
+    struct shoal_block block = {
+        .len = to - from,
+        .ids = ITEMS(const struct shoal_id, b->ids) + from,
+        .vectors = vectors,
+        .payloads = ITEMS(const char *const, b->payloads) + from,
+        .shard_keys = b->shard_keys.len == 0 ? NULL
+                                             : ITEMS(const char *const, b->shard_keys) + from,
+    };
+    for (size_t i = 0; i < b->collection->vectors_len; i++) {
+        const struct described_vector *v = &b->collection->vectors[i];
+        const struct batch_column *c = &b->columns[i];
+        if (c->present.len == 0) {
+            continue;
+        }
+        const bool is_dense = v->kind == SHOAL_DENSE;
+        vectors[block.vectors_len++] = (struct shoal_vectors){
+            .name = v->name.data,
+            .kind = v->kind,
+            .dim = v->dim,
+            .present = ITEMS(const bool, c->present) + from,
+            .values = ITEMS(const float, c->values) + (is_dense ? from * v->dim : 0),
+            .indices = ITEMS(const uint32_t, c->indices),
+            .offsets = is_dense ? NULL : ITEMS(const uint64_t, c->offsets) + from,
+        };
+    }
+    return block;
 }
 
-static int send(struct point_batch *b, size_t from, size_t to)
+/* Writes the points from..to-1 in one request. */
+static int put(struct point_batch *b, size_t from, size_t to, char why[SHOAL_WHY_MAX])
 {
-    char why[SHOAL_WHY_MAX];
-    const int status = put(b, from, to, why);
+    const struct batch_entry *entries = ITEMS(const struct batch_entry, b->entries);
+    struct shoal_vectors vectors[TRANSFER_VECTORS_MAX];
+    const struct shoal_block block = part_of(b, from, to, vectors);
+    struct patience patience = { .clock = b->cli->clock };
+    size_t added = 0;
+    int status = count_new(b, &block, &added, why);
+    if (status != SHOAL_E_OK) {
+        return status;
+    }
+    if (added < block.len && entries[from].must_be_new) {
+        (void)slice_put(
+            why, SHOAL_WHY_MAX, 0,
+            SLICE_LIT("another writer has taken its number; import one matrix at a time"));
+        return SHOAL_E_INVALID;
+    }
+    do {
+        status = shoal_upsert_block(b->cli->db, b->cli->subject, &block,
+                                    &(struct shoal_write){ .wait = true }, why);
+    } while (transfer_again(&patience, status, why));
+    for (size_t i = from; status == SHOAL_E_OK && i < to; i++) {
+        b->stored.without_vectors += !entries[i].has_vectors;
+    }
     if (status == SHOAL_E_OK) {
-        b->stored += to - from;
-        b->last = b->numbers[to - 1];
-        return CLI_OK;
+        b->stored.added += added;
+        b->stored.replaced += block.len - added;
+        b->position = entries[to - 1].origin.position;
     }
-    if (to - from > 1 && halves_may_pass(status)) {
-        const size_t middle = from + (to - from) / 2;
-        const int code = send(b, from, middle);
-        return code == CLI_OK ? send(b, middle, to) : code;
-    }
-    char text[SHOAL_WHY_MAX + 64];
-    (void)snprintf(text, sizeof(text), "%s %" PRIu64 ": %s", b->what, b->numbers[from], why);
-    return cli_fail(text);
+    return status;
 }
 
-int batch_flush(struct point_batch *b)
+/* Returns the place nearest to the middle at which the points may be parted, or `from`. */
+static size_t find_cut(const struct point_batch *b, size_t from, size_t to)
 {
-    const int code = b->len == 0 ? CLI_OK : send(b, 0, b->len);
-    buf_reset(&b->text);
-    b->len = 0;
-    return code;
+    const struct batch_entry *entries = ITEMS(const struct batch_entry, b->entries);
+    size_t cut = from;
+    for (size_t i = from + 1; i < to && (cut == from || i <= from + ((to - from) / 2)); i++) {
+        cut = entries[i - 1].has_more ? cut : i;
+    }
+    return cut;
 }
 
-int batch_add(struct point_batch *b, uint64_t number)
+static enum shoal_err send(struct point_batch *b, size_t from, size_t to, struct errbuf *why)
 {
-    assert(b->len < BATCH_POINTS_MAX);
-    if (buf_append_char(&b->text, ',') != SHOAL_OK) {
-        return cli_fail(err_text(b->text.failed));
+    char text[SHOAL_WHY_MAX];
+    const int status = put(b, from, to, text);
+    if (status == SHOAL_E_OK) {
+        return SHOAL_OK;
     }
-    b->ends[b->len] = b->text.len;
-    b->numbers[b->len++] = number;
-    return b->len == BATCH_POINTS_MAX || b->text.len >= BATCH_BYTES_MAX ? batch_flush(b) : CLI_OK;
+    const size_t cut = find_cut(b, from, to);
+    if (cut > from && (status == SHOAL_E_INVALID || status == SHOAL_E_TOO_BIG)) {
+        TRY(send(b, from, cut, why));
+        return send(b, cut, to, why);
+    }
+    const enum shoal_err rc = err_from_number((unsigned)status);
+    (void)err_set(why, rc, "%s%s", cut == from && to - from > 1 ? "its document: " : "", text);
+    return point_origin_prefix(&ITEMS(const struct batch_entry, b->entries)[from].origin, rc, why);
+}
+
+/* --- filling ---------------------------------------------------------------------------------- */
+
+/* Brings a column up to `len` points, of which those that it lacks have no vector. */
+static enum shoal_err pad_column(struct batch_column *c, const struct described_vector *v,
+                                 size_t len)
+{
+    const uint64_t end = c->values.len / sizeof(float);
+    TRY(buf_reserve(&c->values, 1));
+    TRY(buf_reserve(&c->indices, 1));
+    TRY(v->kind != SHOAL_DENSE && c->offsets.len == 0 ? buf_append(&c->offsets, &end, sizeof(end))
+                                                      : SHOAL_OK);
+    while (c->present.len < len) {
+        TRY(buf_append_char(&c->present, false));
+        if (v->kind == SHOAL_DENSE) {
+            TRY(buf_reserve(&c->values, v->dim * sizeof(float)));
+            c->values.len += v->dim * sizeof(float); /* Nobody reads this row. */
+        } else {
+            TRY(buf_append(&c->offsets, &end, sizeof(end)));
+        }
+    }
+    return SHOAL_OK;
+}
+
+enum shoal_err batch_flush(struct point_batch *b, struct errbuf *why)
+{
+    for (size_t i = 0; i < b->collection->vectors_len; i++) {
+        struct batch_column *c = &b->columns[i];
+        TRY(c->present.len > 0 ? pad_column(c, &b->collection->vectors[i], b->len) : SHOAL_OK);
+    }
+    const enum shoal_err rc = b->len == 0 ? SHOAL_OK : send(b, 0, b->len, why);
+    each_array(b, buf_reset);
+    arena_reset(&b->texts);
+    b->len = b->bytes = 0;
+    return rc;
+}
+
+static enum shoal_err add_vector(struct point_batch *b, const struct point_vector *v)
+{
+    struct batch_column *c = &b->columns[v->place];
+    TRY(pad_column(c, &b->collection->vectors[v->place], b->len));
+    TRY(buf_append_char(&c->present, true));
+    TRY(buf_append(&c->values, v->values, v->len * sizeof(float)));
+    TRY(v->kind == SHOAL_SPARSE ? buf_append(&c->indices, v->indices, v->len * sizeof(uint32_t))
+                                : SHOAL_OK);
+    const uint64_t end = c->values.len / sizeof(float);
+    b->bytes += v->len * sizeof(float);
+    return v->kind == SHOAL_DENSE ? SHOAL_OK : buf_append(&c->offsets, &end, sizeof(end));
+}
+
+static enum shoal_err add_text(struct point_batch *b, struct buf *array, struct slice text)
+{
+    const char *kept = NULL;
+    if (!slice_is(text, "{}")) {
+        TRY_ALLOC(kept = arena_strndup(&b->texts, text.data, text.len));
+    }
+    b->bytes += text.len;
+    return buf_append(array, (const void *)&kept, sizeof(kept));
+}
+
+enum shoal_err batch_add(struct point_batch *b, const struct row_point *p, bool has_more,
+                         struct errbuf *why)
+{
+    const struct batch_entry entry = { p->origin, has_more, p->vectors_len > 0, p->must_be_new };
+    for (size_t i = 0; i < p->vectors_len; i++) {
+        TRY(add_vector(b, &p->vectors[i]));
+    }
+    TRY(buf_append(&b->ids, &p->id, sizeof(p->id)));
+    TRY(buf_append(&b->entries, &entry, sizeof(entry)));
+    TRY(add_text(b, &b->payloads, p->payload));
+    TRY(p->shard_key.len > 0 ? add_text(b, &b->shard_keys, p->shard_key) : SHOAL_OK);
+    b->len++;
+    return !has_more && (b->len >= FULL_POINTS || b->bytes >= FULL_BYTES) ? batch_flush(b, why)
+                                                                          : SHOAL_OK;
 }

@@ -1,36 +1,48 @@
-/* Batch: points as JSON on their way to a collection, each with the number of its line or row.
+/* Batch: points on their way to a collection, as one block.
  *
- * What the server refuses as wrong is halved until the one point is found that it refuses, so that
- * all before it are stored and its number can be told. What it has no time for is sent again;
- * writing the same points twice changes nothing. Threads: one. */
+ * What the server refuses as wrong or too large is halved until the one point is found that it
+ * refuses, so that all before it are stored and its row can be named. What the server has no time
+ * for is sent again; writing the same points twice changes nothing.
+ *
+ * Threads: one. */
 #ifndef SHOAL_CLIENT_CLI_BATCH_H
 #define SHOAL_CLIENT_CLI_BATCH_H
 
-#include "client/cli/core/cli.h"
+#include "client/cli/transfer/description.h"
+#include "client/cli/transfer/point.h"
 
-#define BATCH_POINTS_MAX 2000u
-#define BATCH_BYTES_MAX (8u << 20)
-
-struct point_batch {
-    struct cli *cli;
-    const char *what;              /* "line", "row" */
-    char path[CLI_PATH_MAX];       /* of the request */
-    struct buf text;               /* the points, with a comma behind each */
-    size_t ends[BATCH_POINTS_MAX]; /* of each, its comma included */
-    uint64_t numbers[BATCH_POINTS_MAX];
-    size_t len;
-    uint64_t stored; /* points so far */
-    uint64_t last;   /* number of the last one that is stored */
+/* The arrays of one struct shoal_vectors. A point that lacks the vector is filled in late. */
+struct batch_column {
+    struct buf values, indices, offsets, present;
 };
 
-/* The points go to the command's subject. Gives an exit code. */
-int batch_init(struct point_batch *b, struct cli *cli, const char *what);
+struct batch_counts {
+    uint64_t added, replaced;
+    uint64_t without_vectors;
+};
+
+struct point_batch {
+    const struct cli *cli;
+    const struct export_description *collection;
+    size_t len;
+    size_t bytes;
+    struct buf ids, payloads, shard_keys, entries; /* arrays with an item for each point */
+    struct arena texts;
+    struct batch_column columns[TRANSFER_VECTORS_MAX];
+    struct batch_counts stored;
+    uint64_t position; /* of the last point that is stored */
+};
+
+/* The points go to the command's subject. */
+void batch_init(struct point_batch *b, const struct cli *cli,
+                const struct export_description *collection);
 void batch_release(struct point_batch *b);
 
-/* Ends a point that was appended to `text`, and sends when there are enough. Gives an exit code;
- * a failure is told. */
-int batch_add(struct point_batch *b, uint64_t number);
+/* Copies a point that target_admit() has seen, and sends the batch if it is full. With `has_more`
+ * the next point is written in the same request. After an error the batch is only released. */
+SHOAL_MUST_CHECK enum shoal_err batch_add(struct point_batch *b, const struct row_point *p,
+                                          bool has_more, struct errbuf *why);
 /* Sends what there is. */
-int batch_flush(struct point_batch *b);
+SHOAL_MUST_CHECK enum shoal_err batch_flush(struct point_batch *b, struct errbuf *why);
 
 #endif

@@ -1,348 +1,380 @@
-/* shoal export: the points of a collection, in the order of their ids, to a file or standard
- * output.
+/* shoal export: the points of a collection, in the order of their shard keys and ids, to a file or
+ * standard output.
  *
  * A file is written aside as FILE.partial and gets its name when it is whole. What was broken off
  * goes on by --resume behind the last line of FILE.partial; that needs lines. Points that are
  * written meanwhile may be in the file or not; a snapshot is what has one moment of a shard. */
 #include "base/disk.h"
+#include "base/order.h"
+#include "base/scan.h"
 #include "client/cli/core/command.h"
 #include "client/cli/core/progress.h"
 #include "client/cli/core/terminal.h"
+#include "client/cli/transfer/input.h"
 #include "client/cli/transfer/sink.h"
-#include "client/cli/transfer/transfer.h"
 
 #include <errno.h>
 #include <inttypes.h>
-#include <stdio.h>
-#include <string.h>
 #include <unistd.h>
 
 /* Points are asked for by so many that an answer has about this size. */
-#define PAGE_BYTES (8u << 20)
+#define PAGE_BYTES (4u << 20)
 #define PAGE_FIRST 100u
 #define PAGE_MAX 10000u
-#define BODY_MAX (4u << 20)
-#define ID_MAX 64
+#define ARENA_BYTES_MAX (256u << 20)
+#define FILE_BUFFER_BYTES (256u << 10)
 
 struct export
 {
     struct cli *cli;
     const char *path; /* "-": standard output */
     char partial[DISK_PATH_MAX];
-    enum transfer_format format;
-    struct cli_spaces spaces; /* what is exported */
-    FILE *file;               /* NULL for Parquet, whose library opens it */
-    FILE *ids;
+    struct arena arena;
+    struct export_description collection; /* with the vectors that are exported */
+    struct shoal_select select;
+    struct sink_config output;
     struct sink *sink;
     struct progress progress;
-    char offset[ID_MAX];  /* JSON of the id to go on with; empty: from the beginning */
-    bool offset_is_there; /* it is the last one of a file that is resumed */
-    uint32_t page;
+    uint64_t written;
+
+    /* Where it goes on. */
+    size_t key; /* among the collection's shard keys */
+    struct shoal_id offset;
+    bool has_offset;
+    uint32_t page, page_max;
 };
 
-/* --- pages ---------------------------------------------------------------------------------- */
+SCOPE_POINTER(struct shoal_result, shoal_result_free);
 
-static const char *print_request(const struct export *e, struct buf *body)
-{
-    const char *filter = config_string(e->cli->options, "filter");
-    const struct json_kv one_vector = KV_ARRAY("with_vector", KV(NULL, e->spaces.list[0].name));
-    buf_reset(body);
-    (void)JSON_BUILD(
-        body, KV("limit", e->page),
-        KV_BOOL("with_payload", e->format == TRANSFER_LINES || e->format == TRANSFER_PARQUET),
-        e->spaces.len == 1 ? one_vector : KV_BOOL("with_vector", true),
-        KV_IF(filter != NULL, KV_RAW("filter", slice_from_str(filter))),
-        KV_IF(e->offset[0] != '\0', KV_RAW("offset", slice_from_str(e->offset))));
-    return buf_cstr(body);
-}
+/* --- pages ------------------------------------------------------------------------------------ */
 
-/* Asks for a page, for a smaller one where it is too big, and again where the server is busy. NULL
- * when it failed, and told why. */
-static char *fetch(struct export *e, const char *path, struct buf *body)
+/* Asks for a page, for a smaller one where it is refused, and again where the server is busy. */
+static enum shoal_err fetch(struct export *e, struct shoal_page page,
+                            const struct shoal_select *select, struct shoal_result **out,
+                            struct errbuf *why)
 {
-    char *json = NULL;
     struct patience patience = { .clock = e->cli->clock };
-    char why[SHOAL_WHY_MAX];
+    char text[SHOAL_WHY_MAX];
+    page.filter = config_string(e->cli->options, "filter");
     while (true) {
-        const char *request = print_request(e, body);
-        if (request == NULL) {
-            (void)cli_fail(err_text(body->failed));
-            return NULL;
-        }
-        const int status = shoal_call(e->cli->db, "POST", path, request, &json, why);
+        const int status = shoal_scroll_block(e->cli->db, e->cli->subject, &page, select, out,
+                                              text);
         if (status == SHOAL_E_OK) {
-            return json;
+            return SHOAL_OK;
         }
-        if (status == SHOAL_E_TOO_BIG && e->page > 1) {
-            e->page /= 2;
-        } else if (!transfer_again(&patience, status, why)) {
-            (void)cli_fail(why);
-            return NULL;
+        if ((status == SHOAL_E_TOO_BIG || status == SHOAL_E_INVALID) && page.limit > 1) {
+            page.limit /= 2;
+            /* Strict mode refuses a limit whatever the points are. */
+            e->page_max = status == SHOAL_E_INVALID ? page.limit : e->page_max;
+        } else if (!transfer_again(&patience, status, text)) {
+            return err_set(why, err_from_number((unsigned)status), "%s", text);
         }
     }
 }
 
-/* Prints a member as JSON. Returns false if it is missing, or too long for an id. */
-static bool print_id(struct json_value v, const char *key, char out[ID_MAX])
+static size_t bytes_of(const struct shoal_block *points)
 {
-    SCOPED(buf_release) struct buf text = buf_make(ID_MAX - 1);
-    const bool is_printed = json_get(v, key, &v) && json_print(v, &text) == SHOAL_OK;
-    (void)slice_put(out, ID_MAX, 0, is_printed ? buf_slice(&text) : SLICE_LIT(""));
-    return is_printed;
-}
-
-/* Also remembers where the next page begins. *more is false when there is none. */
-static int take_page(struct export *e, const char *json, bool *more)
-{
-    SCOPED(json_free) struct json_doc *doc = NULL;
-    struct errbuf why = { 0 };
-    struct json_value result;
-    struct json_value points;
-    struct json_value first;
-    char id[ID_MAX];
-    const size_t bytes = strlen(json);
-    CLI_TRY(cli_report(json_parse(slice_make(json, bytes), &doc, &why), &why));
-    if (!json_get(json_root(doc), "result", &result) || !json_get(result, "points", &points)) {
-        return cli_fail("the server's answer has no points");
+    size_t bytes = points->len * sizeof(*points->ids);
+    for (size_t i = 0; i < points->vectors_len; i++) {
+        const struct shoal_vectors *v = &points->vectors[i];
+        bytes += sizeof(float) * (v->kind == SHOAL_DENSE ? points->len * v->dim
+                                                         : v->offsets[points->len] - v->offsets[0]);
     }
-    struct json_iter it = json_iter(points);
-    const bool skip = e->offset_is_there && json_next(&it, NULL, &first) &&
-                      print_id(first, "id", id) && strcmp(id, e->offset) == 0;
-    e->offset_is_there = false;
-    CLI_TRY(e->sink->put(e->sink, points, skip));
-    if (!print_id(result, "next_page_offset", e->offset)) {
-        return cli_fail("the server's answer does not say where the next page begins");
+    for (size_t i = 0; i < points->len; i++) {
+        bytes += strlen(sink_payload(points, i));
     }
-    *more = strcmp(e->offset, "null") != 0;
-    const uint64_t fits = (uint64_t)PAGE_BYTES * (json_len(points) + 1) / (bytes + 1);
-    e->page = fits < 1 ? 1 : fits > PAGE_MAX ? PAGE_MAX : (uint32_t)fits;
-    return CLI_OK;
+    return bytes;
 }
 
 static void show(struct export *e, bool last)
 {
-    const uint64_t n = e->sink->written;
+    const uint64_t n = e->written - e->sink->left_out;
     const bool all = config_string(e->cli->options, "filter") == NULL;
-    progress_show(
-        &e->progress, n, all ? e->spaces.points : 0, last, "%" PRIu64 " point%s, %.0f points/s", n,
-        terminal_is(stderr) ? plural((double)n) : "s", (double)n / progress_seconds(&e->progress));
+    progress_show(&e->progress, n, all ? e->collection.points : 0, last,
+                  "%" PRIu64 " point%s, %.0f points/s", n,
+                  terminal_is(stderr) ? plural((double)n) : "s",
+                  (double)n / progress_seconds(&e->progress));
 }
 
-static int export_pages(struct export *e)
+/* One id may be a point under each shard key, so an offset holds only within one key. */
+static enum shoal_err export_pages(struct export *e, struct errbuf *why)
 {
-    char path[CLI_PATH_MAX];
-    SCOPED(buf_release) struct buf body = buf_make(BODY_MAX);
-    struct errbuf why = { 0 };
-    bool more = true;
-    int code = cli_report(cli_path(e->cli, "/collections/{collection}/points/scroll", path, &why),
-                          &why);
-    while (code == CLI_OK && more) {
-        char *json = fetch(e, path, &body);
-        code = json == NULL ? CLI_FAILED : take_page(e, json, &more);
-        shoal_text_free(json);
+    const struct export_description *d = &e->collection;
+    const bool goes_by_keys = d->has_shard_keys && !d->hides_shard_keys;
+    while (e->key < (goes_by_keys ? d->shard_keys_len : 1)) {
+        SCOPED(shoal_result_free) struct shoal_result *found = NULL;
+        const struct shoal_page page = { .offset = e->has_offset ? &e->offset : NULL,
+                                         .limit = (uint32_t)min_u64(e->page, e->page_max) };
+        e->select.shard_key = goes_by_keys ? d->shard_keys[e->key].data : NULL;
+        TRY(fetch(e, page, &e->select, &found, why));
+        TRY(e->sink->put(e->sink, &found->points, why));
+        e->written += found->points.len;
+        e->offset = found->next;
+        e->has_offset = found->more;
+        e->key += !found->more;
+        if (found->more) {
+            const uint64_t fits = (uint64_t)PAGE_BYTES * found->points.len /
+                                  (bytes_of(&found->points) + 1);
+            e->page = (uint32_t)min_u64(max_u64(fits, 1), PAGE_MAX);
+        }
         show(e, false);
     }
-    return code;
+    show(e, true);
+    return SHOAL_OK;
 }
 
-/* --- files ---------------------------------------------------------------------------------- */
-
-static int fail_file(const char *path, const char *what)
+/* A column has one type, and UUIDs come behind all numbers. */
+static enum shoal_err find_uuids(struct export *e, struct errbuf *why)
 {
-    struct errbuf why = { 0 };
-    return cli_fail(err_why(&why, err_errno(&why, errno, "%s %s", what, path)));
+    SCOPED(shoal_result_free) struct shoal_result *found = NULL;
+    const struct shoal_id lowest = { .is_uuid = true };
+    if (e->collection.has_shard_keys && !e->collection.hides_shard_keys &&
+        e->collection.shard_keys_len == 0) {
+        return SHOAL_OK;
+    }
+    TRY(fetch(e, (struct shoal_page){ .offset = &lowest, .limit = 1 },
+              &(struct shoal_select){ .with_payload = false }, &found, why));
+    e->output.has_uuids = found->points.len > 0;
+    return SHOAL_OK;
 }
 
-/* Takes the offset from the last whole line of what is there, and sets *whole to that line's end.
- */
-static enum shoal_err read_last_line(struct export *e, uint64_t *whole, struct errbuf *why)
+/* --- resuming --------------------------------------------------------------------------------- */
+
+/* Returns false behind the highest id. */
+static bool step_id(struct shoal_id *id)
 {
-    SCOPED(line_reader_release) struct line_reader lines = { 0 };
-    SCOPED(buf_release) struct buf last = buf_make(TRANSFER_LINE_MAX);
+    if (!id->is_uuid) {
+        *id = id->number == UINT64_MAX ? (struct shoal_id){ .is_uuid = true }
+                                       : shoal_id_number(id->number + 1);
+        return true;
+    }
+    size_t i = sizeof(id->uuid);
+    while (i > 0 && ++id->uuid[i - 1] == 0) {
+        i--;
+    }
+    return i > 0;
+}
+
+/* Goes on behind the point of this line, if it has one. */
+static enum shoal_err resume_behind(struct export *e, struct slice line, struct errbuf *why)
+{
     SCOPED(json_free) struct json_doc *doc = NULL;
-    struct slice line;
-    enum shoal_err rc;
-    line_reader_begin(&lines, e->file);
-    for (uint64_t begin = 0; (rc = line_reader_next(&lines, &line, why)) == SHOAL_OK;
-         begin = lines.ends_at) {
-        if (lines.ends_at - begin > line.len) { /* it has its end */
-            buf_reset(&last);
-            (void)buf_append_slice(&last, line);
-            *whole = lines.ends_at;
+    SCOPED(buf_release) struct buf key = buf_make(DESCRIPTION_BYTES_MAX);
+    const struct export_description *d = &e->collection;
+    struct json_value v;
+    TRY(json_parse(line, &doc, why));
+    if (!json_get_u64(json_root(doc), TRANSFER_ID, &e->offset.number) &&
+        shoal_id_parse(cli_text(json_root(doc), TRANSFER_ID, "").data, &e->offset) != SHOAL_E_OK) {
+        return SHOAL_OK;
+    }
+    if (d->has_shard_keys && !d->hides_shard_keys) {
+        TRY(json_get(json_root(doc), TRANSFER_SHARD_KEY, &v) ? json_print(v, &key) : SHOAL_OK);
+        while (e->key < d->shard_keys_len && !slice_equal(d->shard_keys[e->key], buf_slice(&key))) {
+            e->key++;
+        }
+        if (e->key == d->shard_keys_len) {
+            return err_set(why, SHOAL_EINVAL, "the shard key of its last point is gone");
         }
     }
-    TRY(rc == SHOAL_ENOTFOUND ? last.failed : rc);
-    if (*whole > 0) {
-        TRY(json_parse(buf_slice(&last), &doc, why));
-        e->offset_is_there = print_id(json_root(doc), "id", e->offset);
-    }
+    e->has_offset = step_id(&e->offset);
+    e->key += !e->has_offset;
+    e->output.is_resumed = true;
     return SHOAL_OK;
 }
 
 /* Cuts what follows the last whole line. */
-static int resume(struct export *e)
+static enum shoal_err resume(struct export *e, struct errbuf *why)
 {
-    struct errbuf why = { 0 };
-    uint64_t whole = 0;
-    const enum shoal_err rc = read_last_line(e, &whole, &why);
-    if (rc != SHOAL_OK) {
-        return cli_report(err_prefix(&why, rc, "%s", e->partial), &why);
+    SCOPED(input_close) struct input file = { .at = 0 };
+    TRY(input_map(&file, fileno(e->output.file), why));
+    const char *begin = file.bytes.data;
+    const char *end = file.bytes.len == 0 ? NULL : memrchr(begin, '\n', file.bytes.len);
+    if (end != NULL) {
+        const char *before = memrchr(begin, '\n', (size_t)(end - begin));
+        const char *line = before == NULL ? begin : before + 1;
+        TRY(resume_behind(e, slice_make(line, (size_t)(end - line)), why));
     }
-    return ftruncate(fileno(e->file), (off_t)whole) == 0 && fseeko(e->file, 0, SEEK_END) == 0
-               ? CLI_OK
-               : fail_file(e->partial, "cutting");
+    const off_t whole = e->output.is_resumed ? end + 1 - begin : 0;
+    return ftruncate(fileno(e->output.file), whole) == 0 && fseeko(e->output.file, 0, SEEK_END) == 0
+               ? SHOAL_OK
+               : err_errno(why, errno, "cutting it");
 }
 
-static int open_file(struct export *e)
+/* --- files ------------------------------------------------------------------------------------ */
+
+static enum shoal_err open_output(const char *path, const char *mode, FILE **out,
+                                  struct errbuf *why)
 {
+    *out = fopen(path, mode);
+    return *out != NULL ? SHOAL_OK : err_errno(why, errno, "opening %s", path);
+}
+
+static enum shoal_err open_files(struct export *e, struct errbuf *why)
+{
+    static char buffer[FILE_BUFFER_BYTES];
+    const enum transfer_format format = e->output.format;
     const bool resumes = config_bool(e->cli->options, "resume");
-    if (resumes && (e->format != TRANSFER_LINES || transfer_is_std(e->path))) {
-        return cli_fail("--resume goes on with a file of lines (.jsonl); others begin anew");
-    }
-    if (transfer_is_std(e->path)) {
-        e->file = stdout;
-        return e->format == TRANSFER_LINES || e->format == TRANSFER_FVECS
-                   ? CLI_OK
-                   : cli_fail("this format needs a file: it says at one end what the other has");
-    }
-    const int n = snprintf(e->partial, sizeof(e->partial), "%s.partial", e->path);
-    if (n < 0 || (size_t)n >= sizeof(e->partial)) {
-        return cli_fail("the file's name is too long");
-    }
-    if (e->format == TRANSFER_PARQUET) {
-        return CLI_OK;
-    }
-    e->file = fopen(e->partial, resumes ? "r+b" : "wb");
-    if (e->file == NULL) {
-        return fail_file(e->partial, "opening");
-    }
-    return resumes ? resume(e) : CLI_OK;
-}
-
-static int open_sink(struct export *e)
-{
     const char *ids = config_string(e->cli->options, "ids");
-    const bool matrix = e->format == TRANSFER_NPY || e->format == TRANSFER_FVECS;
-    if (ids != NULL && !matrix) {
-        return cli_fail("--ids is for .npy and .fvecs; other files have the ids in them");
+    if (resumes && (format != TRANSFER_JSON || transfer_is_std(e->path))) {
+        return err_set(why, SHOAL_EINVAL,
+                       "--resume goes on with a file of lines (.jsonl); others begin anew");
     }
-    if (ids != NULL) {
-        e->ids = fopen(ids, "wb");
-        if (e->ids == NULL) {
-            return fail_file(ids, "opening");
-        }
+    if (ids != NULL && !transfer_is_matrix(format)) {
+        return err_set(why, SHOAL_EINVAL,
+                       "--ids is for .npy and .fvecs; other files have the ids in them");
     }
-    if (e->format == TRANSFER_PARQUET) {
-        e->sink = sink_parquet_new(e->partial, &e->spaces);
-    } else if (matrix) {
-        e->sink = sink_matrix_new(e->file, e->format == TRANSFER_NPY, e->ids, &e->spaces.list[0]);
+    TRY(ids != NULL ? open_output(ids, "wb", &e->output.ids, why) : SHOAL_OK);
+    if (transfer_is_std(e->path)) {
+        e->output.file = stdout;
+        return format == TRANSFER_JSON || format == TRANSFER_FVECS
+                   ? SHOAL_OK
+                   : err_set(why, SHOAL_EINVAL,
+                             "this format needs a file: it says at one end what the other has");
+    }
+    if ((size_t)snprintf(e->partial, sizeof(e->partial), "%s.partial", e->path) >=
+        sizeof(e->partial)) {
+        e->partial[0] = '\0';
+        return err_set(why, SHOAL_EINVAL, "the file's name is too long");
+    }
+    if (format == TRANSFER_PARQUET) {
+        return SHOAL_OK;
+    }
+    TRY(open_output(e->partial, resumes ? "r+b" : "wb", &e->output.file, why));
+    (void)setvbuf(e->output.file, buffer, _IOFBF, sizeof(buffer));
+    TRY_PREFIX(resumes ? resume(e, why) : SHOAL_OK, why, "%s", e->partial);
+    return SHOAL_OK;
+}
+
+/* Keeps all vectors, or the one that was asked for. A matrix has one, which is dense. */
+static enum shoal_err choose_vectors(struct export *e, struct errbuf *why)
+{
+    struct export_description *d = &e->collection;
+    const bool is_matrix = transfer_is_matrix(e->output.format);
+    const char *name = config_string(e->cli->options, "vector-name");
+    e->select = (struct shoal_select){ .with_payload = !is_matrix, .with_vectors = true };
+    if (!is_matrix && name == NULL) {
+        return SHOAL_OK;
+    }
+    const struct described_vector *chosen = name == NULL
+                                                ? description_only_dense(d)
+                                                : description_find(d, slice_from_str(name));
+    if (chosen == NULL && name == NULL && d->vectors_len > 1) {
+        return err_set(why, SHOAL_EINVAL, "there are several vectors: choose one by --vector-name");
+    }
+    if (chosen == NULL || (is_matrix && chosen->kind != SHOAL_DENSE)) {
+        return err_set(why, SHOAL_EINVAL, "there is no such vector%s",
+                       is_matrix ? " of one row of numbers; .jsonl and .parquet carry every kind"
+                                 : "");
+    }
+    d->vectors[0] = *chosen;
+    d->vectors_len = 1;
+    e->select.vector_name = d->vectors[0].name.data;
+    return SHOAL_OK;
+}
+
+static enum shoal_err write_all(struct export *e, struct errbuf *why)
+{
+    const enum shoal_err rc = description_fetch(e->cli, &e->arena, &e->collection, why);
+    if (rc == SHOAL_ENOTFOUND) {
+        return err_set(why, rc, "there is no such collection; `shoal collection list` names all");
+    }
+    TRY(rc);
+    TRY(choose_vectors(e, why));
+    TRY(open_files(e, why));
+    if (e->output.format == TRANSFER_PARQUET) {
+        TRY(find_uuids(e, why));
+        TRY(sink_open_parquet(&e->output, &e->sink, why));
+    } else if (e->output.format == TRANSFER_JSON) {
+        TRY(sink_open_lines(&e->output, &e->sink, why));
     } else {
-        e->sink = sink_lines_new(e->file);
+        TRY(sink_open_matrix(&e->output, &e->sink, why));
     }
-    return e->sink == NULL ? CLI_FAILED : CLI_OK;
+    return export_pages(e, why);
 }
 
-/* All vectors, or the one that was asked for. */
-static int choose_spaces(struct export *e)
+/* `file` may be NULL. An earlier error stays. */
+static enum shoal_err close_output(FILE *file, const char *path, enum shoal_err rc,
+                                   struct errbuf *why)
 {
-    const bool matrix = e->format == TRANSFER_NPY || e->format == TRANSFER_FVECS;
-    if (!matrix && config_string(e->cli->options, "vector-name") == NULL) {
-        return CLI_OK;
+    if (file == NULL) {
+        return rc;
     }
-    const struct cli_space *chosen = spaces_choose(e->cli, &e->spaces);
-    if (chosen == NULL) {
-        return CLI_FAILED;
-    }
-    e->spaces.list[0] = *chosen;
-    e->spaces.len = 1;
-    return CLI_OK;
-}
-
-static int close_file(FILE *file, const char *path)
-{
-    const bool written = fflush(file) == 0 && (file == stdout || fsync(fileno(file)) == 0);
-    const int code = written ? CLI_OK : fail_file(path, "writing");
+    const bool is_written = fflush(file) == 0 && (file == stdout || fsync(fileno(file)) == 0);
+    rc = rc != SHOAL_OK || is_written ? rc : err_errno(why, errno, "writing %s", path);
     if (file != stdout) {
         (void)fclose(file);
     }
-    return code;
+    return rc;
 }
 
-static int publish(struct export *e)
+static void note_what_is_missing(const struct export *e, uint64_t left_out)
 {
-    const struct disk *disk = disk_real();
-    struct errbuf why = { 0 };
-    enum shoal_err rc = disk->rename(disk->arg, e->partial, e->path, &why);
-    return cli_report(rc, &why);
+    const struct slice distance = e->collection.vectors[0].distance;
+    if (left_out > 0) {
+        transfer_say("%" PRIu64 " points without this vector are left out", left_out);
+    }
+    if (transfer_is_matrix(e->output.format)) {
+        transfer_say("this format has no payloads, settings or protection; import it with "
+                     "--distance %.*s",
+                     SLICE_ARGS(distance));
+    }
 }
 
 /* Ends what is open, and names the file when all went well. */
-static int finish(struct export *e, int code)
+static int finish(struct export *e, enum shoal_err rc, struct errbuf *why)
 {
+    const struct disk *disk = disk_real();
     const uint64_t left_out = e->sink == NULL ? 0 : e->sink->left_out;
     if (e->sink != NULL) {
-        const int ended = e->sink->finish(e->sink);
-        code = code == CLI_OK ? ended : code;
+        const enum shoal_err ended = e->sink->finish(e->sink, rc == SHOAL_OK ? why : NULL);
+        rc = rc == SHOAL_OK ? ended : rc;
     }
-    if (e->ids != NULL) {
-        const int ended = close_file(e->ids, config_string(e->cli->options, "ids"));
-        code = code == CLI_OK ? ended : code;
+    rc = close_output(e->output.ids, config_string(e->cli->options, "ids"), rc, why);
+    rc = close_output(e->output.file, e->path, rc, why);
+    if (rc == SHOAL_OK) {
+        note_what_is_missing(e, left_out);
+        return e->partial[0] == '\0'
+                   ? CLI_OK
+                   : cli_report(disk->rename(disk->arg, e->partial, e->path, why), why);
     }
-    if (e->file != NULL) {
-        const int ended = close_file(e->file, e->path);
-        code = code == CLI_OK ? ended : code;
-    }
-    if (code == CLI_OK && left_out > 0) {
-        fprintf(stderr, "%" PRIu64 " points without this vector are left out\n", left_out);
-    }
-    if (transfer_is_std(e->path) || e->partial[0] == '\0') {
-        return code;
-    }
-    if (code == CLI_OK) {
-        return publish(e);
-    }
-    if (e->format == TRANSFER_LINES) {
-        fprintf(stderr, "what there is lies in %s; --resume goes on there\n", e->partial);
-    } else {
+    (void)cli_report(rc, why);
+    if (e->partial[0] != '\0' && e->output.format != TRANSFER_JSON) {
         (void)unlink(e->partial);
+    } else if (e->partial[0] != '\0' && e->output.file != NULL) {
+        transfer_say("what there is lies in %s; --resume goes on there", e->partial);
     }
-    return code;
-}
-
-static int write_all(struct export *e)
-{
-    bool exists = false;
-    CLI_TRY(spaces_load(e->cli, &e->spaces, &exists));
-    if (!exists) {
-        return cli_fail("there is no such collection; `shoal collection list` names all");
-    }
-    CLI_TRY(choose_spaces(e));
-    CLI_TRY(open_file(e));
-    CLI_TRY(open_sink(e));
-    const int code = export_pages(e);
-    show(e, true);
-    return code;
+    return CLI_FAILED;
 }
 
 static int run_export(struct cli *cli)
 {
+    struct errbuf why = { 0 };
     struct export e = { .cli = cli,
                         .path = cli->words_len == 2 ? cli->words[1] : "-",
-                        .page = PAGE_FIRST };
-    progress_begin(&e.progress, cli->clock);
-    e.format = transfer_format_of(cli, e.path);
-    if (e.format == TRANSFER_UNKNOWN) {
+                        .arena = arena_make(ARENA_BYTES_MAX),
+                        .page = PAGE_FIRST,
+                        .page_max = PAGE_MAX };
+    e.output = (struct sink_config){ .collection = &e.collection,
+                                     .arena = &e.arena,
+                                     .format = transfer_format_of(cli, e.path),
+                                     .path = e.partial };
+    const char *dot = strrchr(e.path, '.');
+    if (e.output.format == TRANSFER_UNKNOWN || e.output.format == TRANSFER_CSV ||
+        (dot != NULL && line_is(slice_from_str(dot), ".gz"))) {
+        cli_note("the format is not known: name the file .jsonl, .npy, .fvecs or .parquet, or give "
+                 "--format");
         return CLI_USAGE;
     }
-    const int code = finish(&e, write_all(&e));
-    spaces_release(&e.spaces);
+    progress_begin(&e.progress, cli->clock);
+    const int code = finish(&e, write_all(&e, &why), &why);
+    arena_release(&e.arena);
     return code;
 }
 
 static const struct cli_form forms[] = {
     { "export NAME [FILE]",
-      "writes all points: .jsonl has everything (standard output, too), "
-      ".parquet vectors and payloads, .npy and .fvecs vectors",
+      "writes all points: .jsonl (standard output, too) and .parquet with the collection's "
+      "settings, .npy and .fvecs only the vectors",
       .run = run_export },
     { 0 },
 };

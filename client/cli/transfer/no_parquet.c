@@ -11,31 +11,42 @@ static void tell(const struct parquet_why *why)
                    "this build of Shoal is without Parquet: `make` adds it, and .jsonl needs none");
 }
 
-struct parquet_reader *parquet_open(const char *path, uint64_t *rows, const struct parquet_why *why)
+struct parquet_reader *parquet_open(struct slice bytes, const struct slice *arrays,
+                                    size_t arrays_len, struct parquet_file *out,
+                                    const struct parquet_why *why)
 {
-    (void)path;
-    *rows = 0;
+    (void)bytes;
+    (void)arrays;
+    (void)arrays_len;
+    *out = (struct parquet_file){ .rows = 0 };
     tell(why);
     return NULL;
 }
 
-struct parquet_writer *parquet_create(const char *path, const struct slice *vectors,
-                                      size_t vectors_len, bool numbers,
+struct parquet_writer *parquet_create(const char *path, const struct parquet_layout *layout,
                                       const struct parquet_why *why)
 {
     (void)path;
-    (void)vectors;
-    (void)vectors_len;
-    (void)numbers;
+    (void)layout;
     tell(why);
     return NULL;
 }
 
 /* Nothing is open, so nobody has what the others ask for. */
 
-int parquet_next(struct parquet_reader *r, struct slice *json, const struct parquet_why *why)
+struct slice parquet_metadata(const struct parquet_reader *r, const char *key)
 {
-    (void)json;
+    (void)key;
+    assert(r == NULL);
+    (void)r;
+    return SLICE_LIT("");
+}
+
+int parquet_next(struct parquet_reader *r, struct slice *fields, const struct array_cell **cells,
+                 const struct parquet_why *why)
+{
+    (void)fields;
+    (void)cells;
     assert(r == NULL);
     tell(why);
     return -1;

@@ -1,18 +1,30 @@
-//! Parquet files of points behind C functions, described in client/cli/transfer/parquet_face.h.
+//! Parquet files behind C functions, described in client/cli/transfer/parquet_face.h.
 //!
-//! Rows are read as JSON text, since points come from JSON in the other formats, too; they are
-//! written from arrays. A panic of the library, as a damaged file may cause it, becomes an error.
+//! A panic of the library, as a damaged file may cause it, becomes an error.
 
-mod json;
-mod table;
+mod leaf;
+mod reader;
+mod scalar;
+mod shape;
+mod vector_pages;
+mod writer;
 
-use parquet::file::reader::{FileReader, SerializedFileReader};
-use parquet::record::reader::RowIter;
-use std::ffi::{CStr, c_char};
-use std::fs::File;
+use reader::{ArrayCell, ArrayColumn, Reader};
+use std::ffi::{CStr, OsStr, c_char};
+use std::os::unix::ffi::OsStrExt;
 use std::panic::{AssertUnwindSafe, catch_unwind};
-use std::slice;
-use table::{CRows, Table};
+use std::{ptr, slice};
+use writer::{Layout, Rows, Writer};
+
+type Result<T> = std::result::Result<T, Box<dyn std::error::Error>>;
+
+/// C may give NULL for an empty array.
+unsafe fn array<'a, T>(first: *const T, len: usize) -> &'a [T] {
+    match len {
+        0 => &[],
+        _ => unsafe { slice::from_raw_parts(first, len) },
+    }
+}
 
 /// `struct slice` of base/slice.h.
 #[repr(C)]
@@ -23,13 +35,23 @@ pub struct CSlice {
 }
 
 impl CSlice {
-    /// None where the slice has no bytes to point to.
-    unsafe fn bytes<'a>(self) -> Option<&'a [u8]> {
-        (!self.data.is_null()).then(|| unsafe { slice::from_raw_parts(self.data, self.len) })
+    fn of(text: &str) -> CSlice {
+        CSlice {
+            data: text.as_ptr(),
+            len: text.len(),
+        }
+    }
+
+    unsafe fn bytes<'a>(self) -> &'a [u8] {
+        unsafe { array(self.data, self.len) }
+    }
+
+    unsafe fn text(self) -> String {
+        String::from_utf8_lossy(unsafe { self.bytes() }).into_owned()
     }
 }
 
-/// Where a reason goes: `len` bytes, terminated.
+/// `struct parquet_why`.
 #[repr(C)]
 pub struct CWhy {
     text: *mut c_char,
@@ -38,75 +60,69 @@ pub struct CWhy {
 
 impl CWhy {
     unsafe fn tell(&self, text: &str) {
-        let mut n = text.len().min(self.len.saturating_sub(1));
-        while !text.is_char_boundary(n) {
-            n -= 1;
-        }
-        if self.len > 0 {
-            unsafe { text.as_ptr().copy_to_nonoverlapping(self.text.cast(), n) };
-            unsafe { *self.text.add(n) = 0 };
-        }
+        let n = text.floor_char_boundary(self.len - 1);
+        unsafe { text.as_ptr().copy_to_nonoverlapping(self.text.cast(), n) };
+        unsafe { *self.text.add(n) = 0 };
     }
 }
 
-/// Runs `f`; None when it failed, with the reason told.
-unsafe fn guarded<T>(why: &CWhy, f: impl FnOnce() -> Result<T, String>) -> Option<T> {
-    let done = catch_unwind(AssertUnwindSafe(f))
-        .unwrap_or_else(|_| Err("the file is damaged, or of a kind that is not known".into()));
-    match done {
-        Ok(value) => Some(value),
-        Err(text) => {
-            unsafe { why.tell(&text) };
-            None
-        }
-    }
+/// Runs `f`. After a failure it writes the reason, and returns None.
+unsafe fn guarded<T>(why: &CWhy, f: impl FnOnce() -> Result<T>) -> Option<T> {
+    catch_unwind(AssertUnwindSafe(f))
+        .unwrap_or_else(|_| Err("the file is damaged, or of a kind that is not known".into()))
+        .inspect_err(|e| unsafe { why.tell(&e.to_string()) })
+        .ok()
 }
 
-pub struct Reader {
-    rows: RowIter<'static>,
-    json: String,
-}
-
-fn open(path: &CStr, rows: &mut u64) -> Result<Box<Reader>, String> {
-    let path = path.to_str().map_err(|e| e.to_string())?;
-    let file = File::open(path).map_err(|e| e.to_string())?;
-    let reader = SerializedFileReader::new(file).map_err(|e| e.to_string())?;
-    *rows = reader.metadata().file_metadata().num_rows() as u64;
-    Ok(Box::new(Reader {
-        rows: RowIter::from_file_into(Box::new(reader)),
-        json: String::new(),
-    }))
+/// `struct parquet_file`.
+#[repr(C)]
+pub struct CFile {
+    rows: u64,
+    arrays: *const ArrayColumn,
+    arrays_len: usize,
 }
 
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn parquet_open(
-    path: *const c_char,
-    rows: &mut u64,
+    bytes: CSlice,
+    wanted: *const CSlice,
+    wanted_len: usize,
+    file: &mut CFile,
     why: &CWhy,
 ) -> *mut Reader {
-    std::panic::set_hook(Box::new(|_| {})); // the reason is told by the caller
-    unsafe { guarded(why, || open(CStr::from_ptr(path), rows)) }
-        .map_or(std::ptr::null_mut(), Box::into_raw)
+    std::panic::set_hook(Box::new(|_| {})); // The caller prints the reason.
+    let names: Option<Vec<String>> = (!wanted.is_null()).then(|| {
+        let names = unsafe { array(wanted, wanted_len) };
+        names.iter().map(|name| unsafe { name.text() }).collect()
+    });
+    let Some(reader) = (unsafe { guarded(why, || Reader::open(bytes.bytes(), names.as_deref())) })
+    else {
+        return ptr::null_mut();
+    };
+    *file = CFile {
+        rows: reader.rows(),
+        arrays: reader.columns.as_ptr(),
+        arrays_len: reader.columns.len(),
+    };
+    Box::into_raw(Box::new(reader))
 }
 
-/// 1: a row; 0: the end; -1: failed.
 #[unsafe(no_mangle)]
-pub unsafe extern "C" fn parquet_next(reader: &mut Reader, json: &mut CSlice, why: &CWhy) -> i32 {
-    let found = unsafe {
-        guarded(why, || match reader.rows.next() {
-            None => Ok(false),
-            Some(Err(e)) => Err(e.to_string()),
-            Some(Ok(row)) => {
-                reader.json.clear();
-                json::put_row(&mut reader.json, &row);
-                Ok(true)
-            }
-        })
-    };
-    *json = CSlice {
-        data: reader.json.as_ptr(),
-        len: reader.json.len(),
-    };
+pub unsafe extern "C" fn parquet_metadata(reader: &Reader, key: *const c_char) -> CSlice {
+    let key = unsafe { CStr::from_ptr(key) }.to_string_lossy();
+    CSlice::of(reader.metadata(&key).unwrap_or_default())
+}
+
+#[unsafe(no_mangle)]
+pub unsafe extern "C" fn parquet_next(
+    reader: &mut Reader,
+    fields: &mut CSlice,
+    cells: &mut *const ArrayCell,
+    why: &CWhy,
+) -> i32 {
+    let found = unsafe { guarded(why, || reader.next()) };
+    *fields = CSlice::of(&reader.fields);
+    *cells = reader.cells.as_ptr();
     found.map_or(-1, i32::from)
 }
 
@@ -120,32 +136,20 @@ pub unsafe extern "C" fn parquet_close(reader: *mut Reader) {
 #[unsafe(no_mangle)]
 pub unsafe extern "C" fn parquet_create(
     path: *const c_char,
-    vectors: *const CSlice,
-    vectors_len: usize,
-    numbers: bool,
+    layout: &Layout,
     why: &CWhy,
-) -> *mut Table {
-    let names = unsafe { slice::from_raw_parts(vectors, vectors_len) }
-        .iter()
-        .map(|name| {
-            String::from_utf8_lossy(unsafe { name.bytes() }.unwrap_or_default()).into_owned()
-        })
-        .collect();
-    unsafe {
-        guarded(why, || {
-            let path = CStr::from_ptr(path).to_str().map_err(|e| e.to_string())?;
-            Table::create(path, names, numbers).map(Box::new)
-        })
-    }
-    .map_or(std::ptr::null_mut(), Box::into_raw)
+) -> *mut Writer {
+    let path = OsStr::from_bytes(unsafe { CStr::from_ptr(path) }.to_bytes());
+    unsafe { guarded(why, || Writer::create(path, layout).map(Box::new)) }
+        .map_or(ptr::null_mut(), Box::into_raw)
 }
 
 #[unsafe(no_mangle)]
-pub unsafe extern "C" fn parquet_write(table: &mut Table, rows: &CRows, why: &CWhy) -> bool {
-    unsafe { guarded(why, || table.write(rows)) }.is_some()
+pub unsafe extern "C" fn parquet_write(writer: &mut Writer, rows: &Rows, why: &CWhy) -> bool {
+    unsafe { guarded(why, || writer.write(rows)) }.is_some()
 }
 
 #[unsafe(no_mangle)]
-pub unsafe extern "C" fn parquet_finish(table: *mut Table, why: &CWhy) -> bool {
-    unsafe { guarded(why, || Box::from_raw(table).finish()) }.is_some()
+pub unsafe extern "C" fn parquet_finish(writer: *mut Writer, why: &CWhy) -> bool {
+    unsafe { guarded(why, || Box::from_raw(writer).finish()) }.is_some()
 }

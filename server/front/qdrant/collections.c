@@ -130,6 +130,7 @@ struct collection_report {
     struct collection_settings settings;
     struct warning warning[1];
     size_t warnings_len;
+    bool has_graph_settings;
     bool has_trial;            /* A trial has chosen an index. */
     double graph_us, lists_us; /* what a search of its sample took */
 };
@@ -190,6 +191,8 @@ static const struct json_key storage_keys[] = {
       .description = "How many vectors each kind of index searches." },
     { JSON_GROUP("index_trial", trial_keys), JSON_NULL_UNLESS(struct collection_report, has_trial),
       .description = "The time of a sample search, if a trial chose the index." },
+    { JSON_FIELD_OPT("hnsw_config_is_set", struct collection_report, has_graph_settings),
+      .description = "The collection was given an `hnsw_config`. Otherwise that shows defaults." },
 };
 static const struct json_type storage_type = {
     .name = "CollectionStorage",
@@ -313,6 +316,7 @@ enum shoal_err rest_get_collection(struct rest_call *call)
     }
     TRY(warn_of_tenant_filter(call, r.settings.limits, &r.info, r.warning));
     const struct shard_indexes *indexes = &r.info.sum.indexes;
+    r.has_graph_settings = r.settings.graph != NULL;
     r.has_trial = indexes->tried_vectors > 0;
     r.graph_us = mean_us(indexes->tried_graph_ns, indexes->tried_vectors);
     r.lists_us = mean_us(indexes->tried_lists_ns, indexes->tried_vectors);
