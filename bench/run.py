@@ -20,6 +20,7 @@
     served      over HTTP and NNG, 1 and 3 shards
     batches     many searches in one request, and who waits for them
     ingest      searching while rows pour in
+    transfer    import and export of Parquet beside LanceDB
     growth      a million passages loaded into a server that is searched: time until green, bytes
                 written, p99 and recall along the way, with a plot
     load        HTTP under load that does not wait for answers, and what the server's CPU goes to
@@ -95,6 +96,7 @@ PARTS = {
     "served": ("part_served", "run"),
     "batches": ("part_batches", "run"),
     "ingest": ("part_ingest", "run"),
+    "transfer": ("part_transfer", "run"),
     "growth": ("part_growth", "run"),
     "load": ("part_load", "run"),
     "servers": ("part_servers", "run"),
@@ -260,6 +262,8 @@ def parse() -> argparse.Namespace:
     parser.add_argument("--python-sizes", default="30000,300000", help="of python: points")
     parser.add_argument("--python-keep", type=Path, metavar="DIR",
                         help="of python: keeps the loaded engines, for the next run")
+    parser.add_argument("--transfer-sizes", default="30000x384,30000x1536,300000x384,300000x1536",
+                        help="of transfer: rows and components")
     parser.add_argument("--growth-rows", type=int, default=1000000, help="of growth")
     parser.add_argument("--growth-searches", type=int, default=200, metavar="N",
                         help="of growth: searches a second during the load; 0: none")
