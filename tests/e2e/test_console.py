@@ -81,8 +81,8 @@ def test_the_console_is_whole_and_small(server: Shoald) -> None:
     text = "".join(file.read_text() for file in FILES)
     named = set(re.findall(r'"(?:\./|/dashboard/)([\w.]+)"', text))
     assert named | {"index.html"} == {file.name for file in FILES}
-    sent = [get(server, f"/dashboard/{file.name}", {"Accept-Encoding": "gzip"})[2]
-            for file in FILES]
+    from_afar = {"Accept-Encoding": "gzip", "Forwarded": "for=192.0.2.1"}
+    sent = [get(server, f"/dashboard/{file.name}", from_afar)[2] for file in FILES]
     print(sum(map(len, sent)), "bytes are sent;", len(gzip.compress(text.encode())), "as one gzip")
     assert sum(map(len, sent)) < 300_000
 

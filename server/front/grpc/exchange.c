@@ -349,7 +349,7 @@ static void seal_reply(struct grpc_exchange *x)
     struct buf coded;
     const struct slice plain = buf_part(&x->reply, GRPC_PREFIX_LEN, x->reply.len - GRPC_PREFIX_LEN);
     buf_init(&coded, x->reply.max);
-    if (x->is_gzip && plain.len >= HTTP_CODING_BYTES_MIN &&
+    if (x->is_gzip && plain.len >= HTTP_CODING_BYTES_MIN && http_request_is_remote(&x->req) &&
         http_coding_encode(HTTP_CODING_GZIP, plain, &coded)) {
         memcpy(x->reply.data + GRPC_PREFIX_LEN, coded.data, coded.len);
         x->reply.len = GRPC_PREFIX_LEN + coded.len;

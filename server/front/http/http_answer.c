@@ -108,7 +108,8 @@ void http__answer_encode(struct http_conn *c)
         return;
     }
     http_response_field(&c->res, "Vary", "Accept-Encoding");
-    if (coding == HTTP_CODING_NONE) {
+    /* Within one machine, copying the plain bytes costs less than compressing them. */
+    if (coding == HTTP_CODING_NONE || !http_request_is_remote(&c->req)) {
         return;
     }
     buf_init(&coded, body->max);

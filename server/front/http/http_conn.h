@@ -165,7 +165,7 @@ enum shoal_err http__sweep(void *server, struct errbuf *why);
 /* Asks for the sweeper's next run. It rests while there are no connections. */
 void http__sweep_soon(struct http_server *s);
 
-/* http_answer.c: makes the body shorter, if the client asked for that and it pays. Takes time. */
+/* http_answer.c: makes the body shorter, if a remote client asked for that. Takes time. */
 void http__answer_encode(struct http_conn *c);
 /* The answer's body and fields as a libmicrohttpd response; NULL when out of memory. */
 struct MHD_Response *http__answer_make(struct http_conn *c);

@@ -209,3 +209,12 @@ enum shoal_err http_request_plan_body(const struct http_request *req, struct htt
     out->present = out->chunked || out->length > 0;
     return rc;
 }
+
+/* A reverse proxy on this machine says by these fields that it speaks for somebody else. */
+bool http_request_is_remote(const struct http_request *req)
+{
+    struct slice value;
+    return req->is_remote || http_request_field(req, "Forwarded", &value) ||
+           http_request_field(req, "X-Forwarded-For", &value) ||
+           http_request_field(req, "X-Real-IP", &value);
+}

@@ -104,5 +104,7 @@ SHOAL_MUST_CHECK enum shoal_err http_request_plan_body(const struct http_request
 bool http_field_is(const struct http_field *field, const char *name);
 /* The first field of that name, in any case; false when there is none. */
 bool http_request_field(const struct http_request *req, const char *name, struct slice *out);
+/* Whether it comes from another machine, also through a reverse proxy on this one. */
+bool http_request_is_remote(const struct http_request *req);
 
 #endif

@@ -46,20 +46,12 @@ void rest_begin(struct rest *r, const struct http_request *req, struct rest_call
     call->methods = match.operation == NULL ? match.methods : 0;
 }
 
-/* A reverse proxy on this machine says by these fields that it speaks for somebody else. */
-static bool is_remote(const struct http_request *req)
-{
-    struct slice value;
-    return req->is_remote || http_request_field(req, "Forwarded", &value) ||
-           http_request_field(req, "X-Forwarded-For", &value) ||
-           http_request_field(req, "X-Real-IP", &value);
-}
-
 enum shoal_err rest_check_remote(struct service *s, const struct http_request *req,
                                  struct slice credential, struct errbuf *why)
 {
-    return keyless_is_local_only(s) && is_remote(req) ? keyless_check_credential(credential, why)
-                                                      : SHOAL_OK;
+    return keyless_is_local_only(s) && http_request_is_remote(req)
+               ? keyless_check_credential(credential, why)
+               : SHOAL_OK;
 }
 
 static enum shoal_err admit(struct call *call, const struct http_request *req,
@@ -240,7 +232,8 @@ static void http_handle(void *arg, struct http_request *req, struct http_respons
 static bool http_is_open(void *arg, const struct http_request *req)
 {
     const struct rest *r = arg;
-    return service_is_open(r->service) && !(keyless_is_local_only(r->service) && is_remote(req));
+    return service_is_open(r->service) &&
+           !(keyless_is_local_only(r->service) && http_request_is_remote(req));
 }
 
 struct http_app rest_http_app(struct rest *r)

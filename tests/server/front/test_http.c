@@ -290,8 +290,10 @@ static void test_a_long_answer_is_coded_as_asked(void **state)
         const char *coding;
         enum http_coding as;
     } cases[] = {
-        { "Accept-Encoding: gzip, deflate\r\n", "gzip", HTTP_CODING_GZIP },
-        { "Accept-Encoding: gzip, zstd\r\n", "zstd", HTTP_CODING_ZSTD },
+        { "Accept-Encoding: gzip, deflate\r\nForwarded: for=192.0.2.1\r\n", "gzip",
+          HTTP_CODING_GZIP },
+        { "Accept-Encoding: gzip, zstd\r\nX-Forwarded-For: 192.0.2.1\r\n", "zstd",
+          HTTP_CODING_ZSTD },
     };
     struct fixture *f = *state;
     for (size_t i = 0; i < 2; i++) {
@@ -314,11 +316,15 @@ static void test_a_long_answer_is_coded_as_asked(void **state)
 static void test_other_answers_stay_plain(void **state)
 {
     struct fixture *f = *state;
-    struct http_reply r = ask_echo(f, "", 50000); /* nobody asked */
+    struct http_reply r = ask_echo(f, "X-Real-IP: 192.0.2.1\r\n", 50000); /* nobody asked */
     assert_null(http_reply_field(&r, "Content-Encoding"));
     assert_string_equal(http_reply_field(&r, "Vary"), "Accept-Encoding");
     assert_int_equal(r.body_len, strlen("POST echo|") + 50000);
-    r = ask_echo(f, "Accept-Encoding: gzip\r\n", 1000); /* nothing to be saved */
+    r = ask_echo(f, "Accept-Encoding: gzip\r\n", 50000); /* The client is on this machine. */
+    assert_null(http_reply_field(&r, "Content-Encoding"));
+    assert_int_equal(r.body_len, strlen("POST echo|") + 50000);
+    /* Nothing is to be saved. */
+    r = ask_echo(f, "Accept-Encoding: gzip\r\nX-Real-IP: 192.0.2.1\r\n", 1000);
     assert_null(http_reply_field(&r, "Content-Encoding"));
     assert_int_equal(r.body_len, strlen("POST echo|") + 1000);
 }
