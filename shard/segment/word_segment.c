@@ -12,6 +12,9 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
+/* So many words are looked up at once. */
+#define PROBES_MAX 32U
+
 static size_t entries_begin(const struct word_head *h)
 {
     return sizeof(*h) + (size_t)h->slots * (sizeof(uint32_t) + sizeof(uint16_t));
@@ -274,26 +277,89 @@ struct word_positions word_entry_finish(const struct word_segment *s, struct wor
     return (struct word_positions){ len + 1, *len };
 }
 
-bool word_segment_find(struct word_segment *s, uint64_t code, struct word_entry *out)
+/* Returns false if the bucket is damaged. */
+static bool check_bucket(struct word_segment *s, uint32_t bucket)
 {
-    const uint32_t bucket = word_bucket_of(code, s->head.buckets);
-    if (s->file != 0 && !atomic_load_explicit(&s->is_checked[bucket], memory_order_relaxed)) {
-        if (!bucket_is_valid(s, bucket)) {
-            word_segment_mark_damaged(s);
+    if (s->file == 0 || atomic_load_explicit(&s->is_checked[bucket], memory_order_relaxed)) {
+        return true;
+    }
+    if (!bucket_is_valid(s, bucket)) {
+        word_segment_mark_damaged(s);
+        return false;
+    }
+    atomic_store_explicit(&s->is_checked[bucket], true, memory_order_relaxed);
+    return true;
+}
+
+/* The search for one code in its bucket. */
+struct word_probe {
+    uint32_t at, end; /* offsets of the entries that are left */
+    uint32_t word;    /* its place among the codes */
+};
+
+/* Reads the probe's next entry, and returns whether it must go on. */
+static bool step(const struct word_segment *s, struct word_probe *p, struct word_entry *out)
+{
+    struct word_entry e = word_segment_entry(s, p->at);
+    if (e.code == out->code) {
+        *out = e;
+    }
+    if (e.code >= out->code) {
+        return false;
+    }
+    (void)word_entry_finish(s, &e);
+    p->at = (uint32_t)e.rows_at;
+    __builtin_prefetch(s->bytes + p->at);
+    return p->at < p->end;
+}
+
+/* Each step of a probe waits for memory, so the probes take turns and their waits overlap. */
+static bool find_some(struct word_segment *s, const uint64_t *codes, uint32_t len,
+                      struct word_entry *out)
+{
+    struct word_probe probes[PROBES_MAX];
+    uint32_t open = 0;
+    for (uint32_t i = 0; i < len; i++) {
+        __builtin_prefetch(&s->directory[word_bucket_of(codes[i], s->head.buckets)]);
+    }
+    for (uint32_t i = 0; i < len; i++) {
+        const uint32_t bucket = word_bucket_of(codes[i], s->head.buckets);
+        if (!check_bucket(s, bucket)) {
             return false;
         }
-        atomic_store_explicit(&s->is_checked[bucket], true, memory_order_relaxed);
+        const struct word_probe p = { s->directory[bucket].begin, s->directory[bucket + 1].begin,
+                                      i };
+        __builtin_prefetch(s->bytes + p.at);
+        out[i] = (struct word_entry){ .code = codes[i] };
+        probes[open] = p;
+        open += p.at < p.end;
     }
-    for (size_t at = s->directory[bucket].begin; at < s->directory[bucket + 1].begin;) {
-        *out = word_segment_entry(s, at);
-        if (out->code == code) {
-            return true;
+    while (open > 0) {
+        uint32_t kept = 0;
+        for (uint32_t i = 0; i < open; i++) {
+            probes[kept] = probes[i];
+            kept += step(s, &probes[kept], &out[probes[kept].word]);
         }
-        (void)word_entry_finish(s, out);
-        at = out->rows_at;
+        open = kept;
     }
-    *out = (struct word_entry){ .code = code };
     return true;
+}
+
+bool word_segment_find_all(struct word_segment *s, const uint64_t *codes, size_t len,
+                           struct word_entry *out)
+{
+    for (size_t at = 0; at < len; at += PROBES_MAX) {
+        const size_t some = len - at < PROBES_MAX ? len - at : PROBES_MAX;
+        if (!find_some(s, codes + at, (uint32_t)some, out + at)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+bool word_segment_find(struct word_segment *s, uint64_t code, struct word_entry *out)
+{
+    return find_some(s, &code, 1, out);
 }
 
 static void count_rows(const struct word_segment *s, const struct rows_block *rows, uint64_t *texts,

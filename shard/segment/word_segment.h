@@ -140,6 +140,9 @@ void word_segment_mark_damaged(struct word_segment *s);
 
 /* Returns false if the segment is damaged. A word that it lacks has no groups. */
 bool word_segment_find(struct word_segment *s, uint64_t code, struct word_entry *out);
+/* Does the same for several words, which takes less time. out[i] is for codes[i]. */
+bool word_segment_find_all(struct word_segment *s, const uint64_t *codes, size_t len,
+                           struct word_entry *out);
 /* The entry at an offset of a checked segment. Entries lie between the directory's first and last
  * `begin`. */
 struct word_entry word_segment_entry(const struct word_segment *s, size_t at);

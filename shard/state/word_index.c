@@ -373,15 +373,6 @@ enum shoal_err word_index_phrase(const struct postings *p, uint32_t field,
 /* More allowed rows of a block become a bitmap, since each posting is looked up in them. */
 #define LISTED_ROWS_MAX 64U
 
-static bool find_all(struct word_segment *s, const struct word_query *q, struct word_entry *entries)
-{
-    size_t found = 0;
-    while (found < q->len && word_segment_find(s, q->codes[found], &entries[found])) {
-        found++;
-    }
-    return found == q->len;
-}
-
 enum shoal_err word_index_each(const struct word_index *x, const struct word_query *q,
                                word_match_fn *each, void *arg, struct errbuf *why)
 {
@@ -411,13 +402,15 @@ enum shoal_err word_index_each(const struct word_index *x, const struct word_que
         }
         struct word_match match = { part->segment, both.blocks->len == own.len ? part : NULL,
                                     *both.blocks, entries };
-        if (word_part_is_pending(part) || !find_all(part->segment, q, entries)) {
+        if (word_part_is_pending(part) ||
+            !word_segment_find_all(part->segment, q->codes, q->len, entries)) {
             rc = read_rows((struct word_reading){ .x = x, .only = q, .why = why }, field,
                            &match.rows, &made);
             if (rc != SHOAL_OK) {
                 return rc;
             }
-            (void)find_all(made, q, entries); /* Only files are found damaged. */
+            /* Only files are found damaged. */
+            (void)word_segment_find_all(made, q->codes, q->len, entries);
             match.segment = made;
             match.whole = NULL;
         }
