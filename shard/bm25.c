@@ -63,19 +63,9 @@ static enum shoal_err no_memory(struct errbuf *why)
     return err_set(why, SHOAL_ENOMEM, "out of memory for the scores of texts");
 }
 
-static inline float norm_of(const struct shard_text *q, float length)
-{
-    return 1 - q->b + q->b * length / q->mean;
-}
-
-static inline float score_of(const struct shard_text *q, float weight, float times, float norm)
-{
-    return weight * times * (q->k + 1) / (times + q->k * norm);
-}
-
 static float bound_of(const struct shard_text *q, float weight, const struct word_group *g)
 {
-    return score_of(q, weight, g->times, norm_of(q, g->length_min));
+    return bm25_score(q, weight, g->times, bm25_norm(q, g->length_min));
 }
 
 /* --- candidates ------------------------------------------------------------------------------- */
@@ -193,7 +183,7 @@ static uint32_t add_group(struct bm25_ranking *r, float weight, const struct wor
     const uint32_t len = find_in_group(r, &g->rows, &steps);
     for (uint32_t i = 0; i < len; i++) {
         struct bm25_candidate *c = &r->candidates[r->place[r->found[i]]];
-        c->sum += score_of(&q, weight, times, c->norm);
+        c->sum += bm25_score(&q, weight, times, c->norm);
     }
     return steps;
 }
@@ -273,8 +263,8 @@ static bool admit_rows(struct bm25_ranking *r, struct bm25_admission *a, const u
         kept_len += is_new;
     }
     for (uint32_t i = 0; i < kept_len; i++) {
-        norms[i] = norm_of(&a->q, norms[i]);
-        scores[i] = score_of(&a->q, a->weight, a->times, norms[i]);
+        norms[i] = bm25_norm(&a->q, norms[i]);
+        scores[i] = bm25_score(&a->q, a->weight, a->times, norms[i]);
     }
     for (uint32_t i = 0; i < kept_len; i++) {
         add_candidate(r, kept[i], scores[i], norms[i]);
@@ -333,7 +323,7 @@ static bool admit_allowed(struct bm25_ranking *r)
     }
     for (uint32_t i = 0; i < r->match.rows.len; i++) {
         const float length = (float)word_segment_length(r->match.segment, rows[i]);
-        add_candidate(r, rows[i], 0, norm_of(r->q, length));
+        add_candidate(r, rows[i], 0, bm25_norm(r->q, length));
     }
     return true;
 }

@@ -19,6 +19,17 @@
 #include "index/scan.h"
 #include "shard/state/word_index.h"
 
+static inline float bm25_norm(const struct shard_text *q, float length)
+{
+    return 1 - q->b + q->b * length / q->mean;
+}
+
+/* Returns what one word adds to a score. */
+static inline float bm25_score(const struct shard_text *q, float weight, float times, float norm)
+{
+    return weight * times * (q->k + 1) / (times + q->k * norm);
+}
+
 /* Pushes the rows of `allowed` that can be among the best to `top`, which is empty. The text index
  * is the first of x->fields. Errors as word_index_each. */
 SHOAL_MUST_CHECK enum shoal_err bm25_rank(const struct word_index *x, const struct shard_text *q,

@@ -2,7 +2,7 @@
 
 #include "base/order.h"
 #include "shard/filter_rows.h"
-#include "shard/state/word_index.h"
+#include "shard/search/word_postings.h"
 
 #include <stdlib.h>
 
@@ -73,7 +73,8 @@ static enum shoal_err list_words(const struct field *f, struct slice text, struc
 
 static enum shoal_err count_match(void *arg, const struct word_match *m, struct errbuf *why)
 {
-    struct shard_words *out = arg;
+    struct word_postings *postings = arg;
+    struct shard_words *out = postings->out;
     const bool counts_all = m->rows.len == m->segment->head.rows;
     if (m->whole != NULL) {
         out->texts += m->whole->texts;
@@ -89,6 +90,7 @@ static enum shoal_err count_match(void *arg, const struct word_match *m, struct 
             (void)work_spend(counts_all ? 1 : g.rows.len / 2);
         }
     }
+    TRY(word_postings_add(postings, m, why));
     return work_status(why);
 }
 
@@ -98,16 +100,18 @@ static enum shoal_err ask_words(struct shard *s, const struct shard_view *v,
 {
     struct rows rows;
     struct field field;
+    struct word_postings postings;
     TRY(search__text_field(v, q->key, arena, &field, why));
     TRY(filter_row_numbers(s, v, q->filter, q->deadline_ns, arena, &rows, why));
     TRY(list_words(&field, q->text, arena, out, why));
+    TRY(word_postings_init(&postings, v, q, arena, out, why));
     SCOPED(arena_release) struct arena scratch;
     struct shard_work work;
     const struct word_index x = { v->state, v->txn, v->g, &(struct fields){ &field, 1 } };
     const struct word_query query = { out->codes, out->len, &rows, &scratch };
     arena_init(&scratch, SEARCH_TEXT_BYTES_MAX);
     shard__work_begin(s, q->deadline_ns, &work);
-    return work_end(&work.meter, word_index_each(&x, &query, count_match, out, why), why);
+    return work_end(&work.meter, word_index_each(&x, &query, count_match, &postings, why), why);
 }
 
 enum shoal_err shard_words(struct shard *s, const struct shard_ask_words *q, struct arena *arena,

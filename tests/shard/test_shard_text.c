@@ -129,15 +129,20 @@ struct answer {
     uint64_t steps; /* of the search, without those of counting */
 };
 
+static struct slice print_words(const struct asked *a, char text[PAYLOAD_MAX])
+{
+    size_t at = 0;
+    for (uint32_t i = 0; i < a->len; i++) {
+        at += (size_t)snprintf(text + at, PAYLOAD_MAX - at, "w%u ", a->words[i]);
+    }
+    return slice_make(text, at);
+}
+
 static enum shoal_err count(struct fixture *f, const struct asked *a, const struct filter *filter,
                             struct answer *out)
 {
     char text[PAYLOAD_MAX];
-    size_t at = 0;
-    for (uint32_t i = 0; i < a->len; i++) {
-        at += (size_t)snprintf(text + at, sizeof(text) - at, "w%u ", a->words[i]);
-    }
-    const struct shard_ask_words q = { SLICE_LIT("t"), slice_make(text, at), .filter = filter };
+    const struct shard_ask_words q = { SLICE_LIT("t"), print_words(a, text), .filter = filter };
     struct errbuf why = { 0 };
     struct arena arena;
     arena_init(&arena, 8U << 20);
@@ -244,14 +249,51 @@ TEST_ORACLE static void expect_model(struct fixture *f, const struct asked *a,
     assert_int_equal(got->counted.tokens, tokens);
 }
 
+/* Holds the postings of every 41st point, and of one that is not there, against their texts. */
+static void check_postings(struct fixture *f, const struct asked *a, const struct filter *filter)
+{
+    enum { STEP = 41, IDS = (POINTS / STEP < 500 ? POINTS / STEP : 500) + 1 };
+    struct point_id ids[IDS];
+    char text[PAYLOAD_MAX];
+    struct shard_words got;
+    for (uint32_t i = 0; i < IDS; i++) {
+        ids[i] = point_id_num(i + 1 < IDS ? POINTS - 1 - (i * STEP) : POINTS);
+    }
+    const struct shard_ask_words q = { SLICE_LIT("t"), print_words(a, text), filter, 0, ids, IDS };
+    struct arena arena = arena_make(8U << 20);
+    assert_int_equal(shard_words(f->rig.shard, &q, &arena, &got, NULL), SHOAL_OK);
+    assert_int_equal(got.listed, IDS);
+    uint32_t *times = arena_array(&arena, got.len * IDS, sizeof(*times));
+    for (size_t i = 0; i < got.postings_len; i++) {
+        const struct shard_posting p = got.postings[i];
+        assert_true(p.point + 1 < IDS && p.word < got.len);
+        assert_int_equal(got.lengths[p.point], f->texts[ids[p.point].value.num].len);
+        times[p.word * IDS + p.point] += p.times;
+    }
+    for (size_t i = 0; i < got.len; i++) {
+        const uint32_t word = word_of(a, got.codes[i]);
+        for (uint32_t point = 0; point + 1 < IDS; point++) {
+            const uint64_t id = ids[point].value.num;
+            uint32_t wanted = 0;
+            for (uint32_t w = 0; id % TENANTS < a->tenants && w < f->texts[id].len; w++) {
+                wanted += f->texts[id].words[w] == word;
+            }
+            assert_int_equal(times[i * IDS + point], wanted);
+        }
+    }
+    arena_release(&arena);
+}
+
 static uint64_t check(struct fixture *f, const struct asked *a)
 {
     char json[PAYLOAD_MAX];
     struct answer got = { .len = 0 };
     (void)snprintf(json, sizeof(json), "{\"must\":[{\"key\":\"n\",\"range\":{\"lt\":%u}}]}",
                    a->tenants);
-    assert_int_equal(ask(f, a, a->tenants < TENANTS ? test_filter(json) : NULL, &got), SHOAL_OK);
+    const struct filter *filter = a->tenants < TENANTS ? test_filter(json) : NULL;
+    assert_int_equal(ask(f, a, filter, &got), SHOAL_OK);
     expect_model(f, a, &got);
+    check_postings(f, a, filter);
     return got.steps;
 }
 

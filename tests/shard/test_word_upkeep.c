@@ -248,9 +248,11 @@ static void expect_scores(struct fixture *f, const uint32_t words[2])
     struct arena arena;
     size_t len = 0;
     const float weight = 2;
-    const struct shard_ask_words ask = { SLICE_LIT("t"),
-                                         slice_make(text, print_word(text, words[0])),
-                                         .filter = test_filter(filter_of("text_any", words, json)) };
+    const struct shard_ask_words ask = {
+        .key = SLICE_LIT("t"),
+        .text = slice_make(text, print_word(text, words[0])),
+        .filter = test_filter(filter_of("text_any", words, json)),
+    };
     arena_init(&arena, 8U << 20);
     assert_int_equal(shard_words(f->rig.shard, &ask, &arena, &counted, &why), SHOAL_OK);
     const struct shard_query q = {

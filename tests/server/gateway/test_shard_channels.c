@@ -324,6 +324,13 @@ static void assert_counts(const struct shard_answer *a, const struct shard_answe
     if (a->terms.len > 0) {
         assert_memory_equal(a->terms.counts, b->terms.counts, a->terms.len * sizeof(uint64_t));
     }
+    assert_int_equal(a->words.listed, b->words.listed);
+    assert_int_equal(a->words.postings_len, b->words.postings_len);
+    if (a->words.postings_len > 0) {
+        assert_memory_equal(a->words.lengths, b->words.lengths, a->words.listed * sizeof(uint32_t));
+        assert_memory_equal(a->words.postings, b->words.postings,
+                            a->words.postings_len * sizeof(*a->words.postings));
+    }
     if (a->words.len > 0) {
         assert_memory_equal(a->words.codes, b->words.codes, a->words.len * sizeof(uint64_t));
         assert_memory_equal(a->words.counts, b->words.counts, a->words.len * sizeof(uint64_t));
@@ -416,6 +423,13 @@ static void test_searches_are_the_same_either_way(void **state)
                                      .k = 5 };
     assert_same(f, &q, 5);
     channel_call_release(&call);
+    q = words;
+    q.words.ids = ids;
+    q.words.ids_len = POINTS;
+    ask(f->local[0], &q, &call);
+    assert_true(call.result.words.postings_len > 0);
+    channel_call_release(&call);
+    assert_same(f, &q, 0);
 }
 
 static void test_reads_are_the_same_either_way(void **state)
