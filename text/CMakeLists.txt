@@ -7,7 +7,7 @@ shoal_room(text
     DEPENDS base
     LINKS Shoal::utf8proc Shoal::stemmer Shoal::deflate
     EXCLUDE ${parsers})
-shoal_hot_files(chunk/unit.c encoded.c place.c)
+shoal_hot_files(chunk/unit.c encoded.c overlap.c place.c)
 
 add_library(shoal_text_parse STATIC ${parsers})
 shoal_optimise(shoal_text_parse COLD)

@@ -26,7 +26,8 @@ static bool has_code(struct slice text, struct slice code)
 {
     const unsigned char *s = (const unsigned char *)text.data;
     for (size_t at = 0, end = code.len; end <= text.len; at++, end++) {
-        if (memcmp(s + at, code.data, code.len) == 0 && !(at > 0 && runs_on(s[at - 1], s[at])) &&
+        if (text.data[at] == code.data[0] && memcmp(s + at, code.data, code.len) == 0 &&
+            !(at > 0 && runs_on(s[at - 1], s[at])) &&
             !(at > 1 && s[at - 1] == '.' && isdigit(s[at - 2]) && isdigit(s[at])) &&
             !(end < text.len && runs_on(s[end - 1], s[end]))) {
             return true;

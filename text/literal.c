@@ -90,6 +90,9 @@ bool literal_is_in(struct slice literal, struct slice text)
 {
     const bool is_cased = literal_has_capital(literal);
     for (size_t at = 0, end = literal.len; end <= text.len; at++, end++) {
+        if (literal.len > 0 && (text.data[at] | 0x20) != (literal.data[0] | 0x20)) {
+            continue;
+        }
         const bool runs_on = (is_in_name(literal, 0) && at > 0 && is_in_name(text, at - 1)) ||
                              (is_in_name(literal, literal.len - 1) && is_in_name(text, end));
         if (!runs_on && (is_cased ? memcmp(text.data + at, literal.data, literal.len)

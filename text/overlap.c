@@ -8,11 +8,13 @@
 
 #include "base/hash.h"
 #include "base/identifier.h"
+#include "base/scan.h"
+#include "base/scope.h"
 #include "base/utf8.h"
 
 #include <assert.h>
-#include <ctype.h>
 #include <math.h>
+#include <pthread.h>
 #include <stdbool.h>
 #include <stdint.h>
 #include <string.h>
@@ -20,6 +22,7 @@
 
 #define QUESTION_WORDS_MAX 64
 #define WORD_LETTERS_MAX 40
+#define ASCII_CODES 128
 /* Measured on 625 questions with and without a typing error: less alike are other words. */
 #define ALIKE_MIN 0.6f
 /* Shorter words have too few pairs to tell them by. */
@@ -33,6 +36,7 @@
 struct compared_word {
     uint64_t hash;
     uint64_t pairs[2];
+    struct slice written; /* in its text; empty for a pair of ideographs */
     uint32_t letters;
     bool exact; /* alike is not enough */
 };
@@ -56,18 +60,45 @@ struct word_reader {
     struct compared_words *words;
     uint32_t letters[WORD_LETTERS_MAX]; /* of the word under way */
     size_t len;
+    const char *begin; /* of that word */
     bool has_digit;
     uint32_t ideograph; /* the one before; 0: none */
 };
 
-static void set_pair(struct compared_word *w, uint32_t a, uint32_t b)
+static uint8_t hash_pair(uint32_t a, uint32_t b)
 {
     const uint32_t pair[] = { a, b };
-    const uint64_t bit = hash64_seeded(pair, sizeof(pair), 0) % 128;
-    w->pairs[bit / 64] |= (uint64_t)1 << bit % 64;
+    return (uint8_t)(hash64_seeded(pair, sizeof(pair), 0) % 128);
 }
 
-static void add_word(struct compared_words *to, const uint32_t *letters, size_t len, bool exact)
+static uint8_t ascii_pairs[ASCII_CODES][ASCII_CODES];
+
+static void hash_ascii_pairs(void)
+{
+    for (uint32_t a = 0; a < ASCII_CODES; a++) {
+        for (uint32_t b = 0; b < ASCII_CODES; b++) {
+            ascii_pairs[a][b] = hash_pair(a, b);
+        }
+    }
+}
+
+static void set_pairs(struct compared_word *w, const uint32_t *letters, size_t len)
+{
+    uint64_t low = 0;
+    uint64_t high = 0;
+    for (size_t i = 0; i <= len; i++) {
+        const uint32_t a = i > 0 ? letters[i - 1] : 0;
+        const uint32_t b = i < len ? letters[i] : 0;
+        const uint64_t bit = (a | b) < ASCII_CODES ? ascii_pairs[a][b] : hash_pair(a, b);
+        low |= (1 - bit / 64) << bit % 64;
+        high |= bit / 64 << bit % 64;
+    }
+    w->pairs[0] = low;
+    w->pairs[1] = high;
+}
+
+static void add_word(struct compared_words *to, const uint32_t *letters, size_t len, bool exact,
+                     struct slice written)
 {
     assert(len > 0 && len <= WORD_LETTERS_MAX);
     if (to->len == to->cap) {
@@ -75,22 +106,37 @@ static void add_word(struct compared_words *to, const uint32_t *letters, size_t 
     }
     struct compared_word *w = &to->list[to->len++];
     *w = (struct compared_word){ .hash = hash64_seeded(letters, len * sizeof(*letters), 0),
+                                 .written = written,
                                  .letters = (uint32_t)len,
                                  .exact = exact || len < ALIKE_LETTERS_MIN };
-    set_pair(w, 0, letters[0]);
-    for (size_t i = 1; i < len; i++) {
-        set_pair(w, letters[i - 1], letters[i]);
+    if (!w->exact) {
+        set_pairs(w, letters, len);
     }
-    set_pair(w, letters[len - 1], 0);
 }
 
-static void end_word(struct word_reader *r)
+static void end_word(struct word_reader *r, const char *end)
 {
     if (r->len > 0) {
-        add_word(r->words, r->letters, r->len, r->has_digit);
+        add_word(r->words, r->letters, r->len, r->has_digit,
+                 slice_make(r->begin, (size_t)(end - r->begin)));
     }
     r->len = 0;
     r->has_digit = false;
+}
+
+static void take_letter(struct word_reader *r, const char *at, uint32_t folded, bool is_digit)
+{
+    r->begin = r->len == 0 ? at : r->begin;
+    r->ideograph = 0;
+    r->has_digit |= is_digit;
+    if (r->len < WORD_LETTERS_MAX) {
+        r->letters[r->len++] = folded;
+    }
+}
+
+static bool is_ascii_word(char c)
+{
+    return ((c | 0x20) >= 'a' && (c | 0x20) <= 'z') || char_is_digit(c);
 }
 
 static bool is_letter(uint32_t code, bool *digit)
@@ -110,12 +156,12 @@ static bool is_letter(uint32_t code, bool *digit)
     }
 }
 
-static void take_ideograph(struct word_reader *r, uint32_t code)
+static void take_ideograph(struct word_reader *r, const char *at, uint32_t code)
 {
     const uint32_t both[] = { r->ideograph, code };
-    end_word(r);
+    end_word(r, at);
     if (r->ideograph != 0) {
-        add_word(r->words, both, 2, true);
+        add_word(r->words, both, 2, true, slice_make(at, 0));
     }
     r->ideograph = code;
 }
@@ -127,39 +173,63 @@ static bool joins_digits(struct slice text, size_t at)
            text.data[at - 1] <= '9' && text.data[at + 1] >= '0' && text.data[at + 1] <= '9';
 }
 
-static void read_words(struct slice text, struct compared_words *out)
+/* Takes a character that is not of ASCII, and returns its bytes. */
+static size_t take_character(struct word_reader *r, struct slice rest)
 {
-    struct word_reader r = { .words = out };
-    for (size_t at = 0; at < text.len;) {
-        const struct utf8_step s = utf8_step(text.data + at, text.len - at);
-        const uint32_t code = s.kind == UTF8_CHAR ? s.code : ' ';
-        bool digit = false;
-        if (is_letter(code, &digit) && utf8_is_ideograph(code)) {
-            take_ideograph(&r, code);
-        } else if (is_letter(code, &digit) || joins_digits(text, at)) {
-            r.ideograph = 0;
-            r.has_digit |= digit;
-            if (r.len < WORD_LETTERS_MAX) {
-                r.letters[r.len++] = utf8_fold(code);
-            }
-        } else if (utf8proc_category((utf8proc_int32_t)code) != UTF8PROC_CATEGORY_MN) {
-            r.ideograph = 0;
-            end_word(&r);
-        }
-        at += s.len;
+    const struct utf8_step s = utf8_step(rest.data, rest.len);
+    const uint32_t code = s.kind == UTF8_CHAR ? s.code : ' ';
+    bool is_digit = false;
+    const bool is_in_word = is_letter(code, &is_digit);
+    if (is_in_word && utf8_is_ideograph(code)) {
+        take_ideograph(r, rest.data, code);
+    } else if (is_in_word) {
+        take_letter(r, rest.data, utf8_fold(code), is_digit);
+    } else if (utf8proc_category((utf8proc_int32_t)code) != UTF8PROC_CATEGORY_MN) {
+        r->ideograph = 0;
+        end_word(r, rest.data);
     }
-    end_word(&r);
+    return s.len;
 }
 
-/* A text that has "parseConfig" has "config", too. */
+static void read_words(struct slice text, struct compared_words *out)
+{
+    static pthread_once_t once = PTHREAD_ONCE_INIT;
+    struct word_reader r = { .words = out };
+    (void)pthread_once(&once, hash_ascii_pairs);
+    for (size_t at = 0, step = 1; at < text.len; at += step) {
+        const char c = text.data[at];
+        step = 1;
+        if (is_ascii_word(c) || joins_digits(text, at)) {
+            /* Digits and the point have the bit of lower case. */
+            take_letter(&r, text.data + at, (uint32_t)c | 0x20, char_is_digit(c));
+        } else if ((unsigned char)c < ASCII_CODES) {
+            r.ideograph = 0;
+            end_word(&r, text.data + at);
+        } else {
+            step = take_character(&r, line_from(text, at));
+        }
+    }
+    if (text.len > 0) {
+        end_word(&r, text.data + text.len);
+    }
+}
+
+/* A text that has "parseConfig" has "config", too. Only a capital within a name begins a part. */
 static void read_text(struct slice text, struct compared_words *out)
 {
     read_words(text, out);
-    for (size_t at = 0, end = 0; at < text.len; at = ++end) {
-        while (end < text.len && isalnum((unsigned char)text.data[end])) {
-            end++;
+    for (size_t at = 1; at < text.len; at++) {
+        if (!identifier_has(text, at, 'A', 'Z') || !is_ascii_word(text.data[at - 1])) {
+            continue;
         }
-        struct slice name = slice_make(text.data + at, end - at);
+        size_t begin = at;
+        while (begin > 0 && is_ascii_word(text.data[begin - 1])) {
+            begin--;
+        }
+        while (at < text.len && is_ascii_word(text.data[at])) {
+            at++;
+        }
+        struct slice name = slice_make(text.data + begin, at - begin);
         const bool has_parts = identifier_has_parts(name);
         for (struct slice part; has_parts && identifier_next(&name, &part);) {
             read_words(part, out);
@@ -231,8 +301,8 @@ static enum shoal_err make_room(struct compared_words *w, size_t bytes, struct a
     return w->list == NULL ? SHOAL_ENOMEM : SHOAL_OK;
 }
 
-/* found[q * len + i]: how far text i has word q. */
-static enum shoal_err look_for_all(const struct compared_words *asked,
+/* Raises found[q * len + i] to how far text i has word q, unless that is known. */
+static enum shoal_err look_for_all(const struct compared_words *asked, const bool *is_known,
                                    const struct overlap_text *texts, size_t len,
                                    struct arena *arena, float *found)
 {
@@ -255,7 +325,8 @@ static enum shoal_err look_for_all(const struct compared_words *asked,
             read_text(texts[i].parts[p], &words);
         }
         for (size_t q = 0; q < asked->len; q++) {
-            found[q * len + i] = look_for(&asked->list[q], &words);
+            const float alike = is_known[q] ? 0 : look_for(&asked->list[q], &words);
+            found[q * len + i] = fmaxf(found[q * len + i], alike);
         }
     }
     return SHOAL_OK;
@@ -286,24 +357,27 @@ static void add_up(const struct overlap_question *asked, const float *found, siz
     }
 }
 
-enum shoal_err overlap_measure(struct slice question, const struct overlap_text *texts, size_t len,
-                               struct arena *arena, float *out,
-                               const struct overlap_question **asked)
+static enum shoal_err measure(struct slice question, const struct overlap_index *index,
+                              const struct overlap_text *texts, size_t len, struct arena *arena,
+                              float *out, const struct overlap_question **asked)
 {
+    bool is_known[QUESTION_WORDS_MAX] = { false };
+    size_t known = 0;
     struct overlap_question *q = arena_array(arena, 1, sizeof(*q));
-    if (q == NULL) {
-        return SHOAL_ENOMEM;
-    }
+    TRY_ALLOC(q);
     q->words = (struct compared_words){ .list = q->list, .cap = QUESTION_WORDS_MAX };
     read_words(question, &q->words);
     drop_repeats(&q->words);
     float *found = arena_array(arena, q->words.len * len, sizeof(*found));
-    if (found == NULL) {
-        return SHOAL_ENOMEM;
+    TRY_ALLOC(found);
+    for (size_t i = 0; index != NULL && i < q->words.len; i++) {
+        if (q->list[i].written.len > 0) {
+            TRY(index->look_up(index->arg, q->list[i].written, &found[i * len], &is_known[i]));
+        }
+        known += is_known[i];
     }
-    const enum shoal_err rc = look_for_all(&q->words, texts, len, arena, found);
-    if (rc != SHOAL_OK) {
-        return rc;
+    if (known < q->words.len) {
+        TRY(look_for_all(&q->words, is_known, texts, len, arena, found));
     }
     for (size_t i = 0; i < q->words.len; i++) {
         q->weights[i] = weigh(&found[i * len], len);
@@ -315,11 +389,26 @@ enum shoal_err overlap_measure(struct slice question, const struct overlap_text 
     return SHOAL_OK;
 }
 
+enum shoal_err overlap_measure(struct slice question, const struct overlap_text *texts, size_t len,
+                               struct arena *arena, float *out,
+                               const struct overlap_question **asked)
+{
+    return measure(question, NULL, texts, len, arena, out, asked);
+}
+
+enum shoal_err overlap_measure_indexed(struct slice question, const struct overlap_index *index,
+                                       const struct overlap_text *texts, size_t len,
+                                       struct arena *arena, float *out)
+{
+    return measure(question, index, texts, len, arena, out, NULL);
+}
+
 enum shoal_err overlap_of(const struct overlap_question *asked, const struct overlap_text *text,
                           struct arena *arena, float *out)
 {
+    const bool is_known[QUESTION_WORDS_MAX] = { false };
     float found[QUESTION_WORDS_MAX] = { 0 };
-    const enum shoal_err rc = look_for_all(&asked->words, text, 1, arena, found);
+    const enum shoal_err rc = look_for_all(&asked->words, is_known, text, 1, arena, found);
     add_up(asked, found, 1, out);
     return rc;
 }

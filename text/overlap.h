@@ -32,6 +32,21 @@ SHOAL_MUST_CHECK enum shoal_err overlap_measure(struct slice question,
                                                 struct arena *arena, float *out,
                                                 const struct overlap_question **asked);
 
+/* An index of the texts' words, which spares reading them. */
+struct overlap_index {
+    /* Raises found[i], which is 0, to how far text i has a word of the question; 1 is the most.
+     * Unless it sets *is_known, the word is looked for in the texts as well. */
+    enum shoal_err (*look_up)(void *arg, struct slice word, float *found, bool *is_known);
+    void *arg;
+};
+/* Does the same, but reads the texts only if the index lacks a word, or is NULL. Errors are the
+ * index's, and SHOAL_ENOMEM. */
+SHOAL_MUST_CHECK enum shoal_err overlap_measure_indexed(struct slice question,
+                                                        const struct overlap_index *index,
+                                                        const struct overlap_text *texts,
+                                                        size_t len, struct arena *arena,
+                                                        float *out);
+
 /* The overlap of one more text. Words count as they did among the texts that were measured.
  * SHOAL_ENOMEM. */
 SHOAL_MUST_CHECK enum shoal_err overlap_of(const struct overlap_question *asked,

@@ -103,13 +103,10 @@ static size_t fold(struct slice word, char out[WORD_BYTES_MAX])
 
 static bool is_stop_word(const char *word, size_t len)
 {
-    for (const char *at = stop_words; (at = strchr(at, ' ')) != NULL && at[1] != '\0';) {
-        at++;
-        if (strncmp(at, word, len) == 0 && at[len] == ' ') {
-            return true;
-        }
-    }
-    return false;
+    char blanked[WORD_BYTES_MAX + 2] = " ";
+    memcpy(blanked + 1, word, len);
+    blanked[len + 1] = ' ';
+    return memmem(stop_words, sizeof(stop_words) - 1, blanked, len + 2) != NULL;
 }
 
 /* "four" is 4. */
