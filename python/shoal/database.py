@@ -121,7 +121,7 @@ class Collection(EmbedderChanges, DocumentErasure, DocumentMirror, DocumentReadi
         :param filter: fields of the metadata, as in ``{"author": "Ann", "year": {"$gte": 2020}}``,
             or conditions as in the HTTP API:
             ``{"must": [{"key": "metadata.author", "match": {"value": "Ann"}}]}``
-        :param rerank: False skips the reranker, and True waits longer for a busy one.
+        :param rerank: True always reranks, and False never; by default only in doubt.
         :param weights: factors for "vectors", "words", "name" and "reranker"; each is 1 by default.
         :param rerank_depth: has the model read so many passages whole, up to 64.
         :param recency: prefers newer passages. It is a half-life, in seconds or as a ``timedelta``,

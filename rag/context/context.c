@@ -11,6 +11,7 @@
 
 #define REACH_CHUNKS 24 /* A hit grows by at most so many on each side. */
 #define CUT_BYTES_MIN 16
+#define HEADER_TOKENS 8 /* A passage's number, indentation and markup take about so many. */
 #define SCRATCH_BYTES_MAX (256U << 20)
 
 /* The chunks [first, end) of a document, or of an excerpt. */
@@ -49,6 +50,25 @@ size_t context_number_of(const struct context_text *c, const struct point_id *id
         }
     }
     return 0;
+}
+
+/* --- estimates -------------------------------------------------------------------------------- */
+
+static uint64_t estimate(const struct passage *hit)
+{
+    return HEADER_TOKENS + prompt_count_tokens(hit->document) +
+           prompt_count_tokens(passage_heading(hit, NULL)) + prompt_count_tokens(hit->text);
+}
+
+static uint64_t estimate_with_metadata(const struct passage *hit)
+{
+    return estimate(hit) + prompt_count_tokens(hit->metadata);
+}
+
+struct passages_budget context_budget(uint64_t tokens, struct slice show_metadata)
+{
+    return (struct passages_budget){ tokens,
+                                     show_metadata.len > 0 ? estimate_with_metadata : estimate };
 }
 
 /* --- one piece -------------------------------------------------------------------------------- */

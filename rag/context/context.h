@@ -42,6 +42,8 @@ struct context_text {
     struct slice show_metadata;
 };
 
+/* Returns the budget that a search is told of, so that it reranks only hits that may lack room. */
+struct passages_budget context_budget(uint64_t tokens, struct slice show_metadata);
 /* Adds hits, best first. Passages grow after the first `first_len` hits, while all new ones
  * together stay within `wide_tokens`. The later hits get what is left then. */
 SHOAL_MUST_CHECK enum shoal_err context_add_hits(struct context_text *c, const struct passage *hits,

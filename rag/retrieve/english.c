@@ -4,10 +4,10 @@
 #include "base/scan.h"
 
 #include <ctype.h>
+#include <pthread.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
-#include <string.h>
 
 #define WORD_BYTES_MAX 32
 #define LETTERS_FOR_A_WORD 50
@@ -42,23 +42,29 @@ struct counts {
     size_t foreign; /* letters that are not Latin */
 };
 
-static stop_languages language(const char *name)
+static struct {
+    stop_languages english, german, others[OTHERS_LEN];
+} lists;
+
+static void find_lists(void)
 {
-    stop_languages set = 0;
-    (void)stop_languages_add(&set, slice_from_str(name));
-    return set;
+    (void)stop_languages_add(&lists.english, SLICE_LIT("english"));
+    (void)stop_languages_add(&lists.german, SLICE_LIT("german"));
+    for (size_t i = 0; i < OTHERS_LEN; i++) {
+        (void)stop_languages_add(&lists.others[i], slice_from_str(others[i]));
+    }
 }
 
 /* A single letter is a word of French before an apostrophe, and else more often a name. */
 static void count_word(struct slice word, bool is_elided, struct counts *c)
 {
-    const bool is_small = stop_languages_have(language("english"), false, word);
+    const stop_languages set = stop_languages_of(word) |
+                               (line_is_one_of(word, german_questions) ? lists.german : 0);
+    const bool is_small = (set & lists.english) != 0;
     const bool is_letter = word.len == 1 && !is_elided && word.data[0] != 'y';
-    const bool asks_in_german = line_is_one_of(word, german_questions);
     c->english += is_small;
     for (size_t i = 0; i < OTHERS_LEN; i++) {
-        if (stop_languages_have(language(others[i]), false, word) ||
-            (asks_in_german && strcmp(others[i], "german") == 0)) {
+        if ((set & lists.others[i]) != 0) {
             /* One word again and again is a column of a table, and no language. */
             const uint64_t hash = hash64(word.data, word.len);
             c->others[i] += hash != c->last[i];
@@ -108,21 +114,24 @@ static struct counts count(struct slice text)
 
 stop_languages english_or_other(struct slice text)
 {
+    static pthread_once_t once = PTHREAD_ONCE_INIT;
+    (void)pthread_once(&once, find_lists);
     const struct counts c = count(text);
     /* In a longer text one such word, as the "de" of a name, tells nothing. */
     size_t most = c.english + c.letters / LETTERS_FOR_A_WORD;
-    const char *name = "english";
+    stop_languages found = lists.english;
     for (size_t i = 0; i < OTHERS_LEN; i++) {
         const bool counts = c.is_certain[i] || c.has_marks || c.others[i] >= WORDS_FOR_CERTAINTY;
         if (counts && c.others[i] > most) {
-            name = others[i];
+            found = lists.others[i];
             most = c.others[i];
         }
     }
-    return 2 * c.foreign > c.letters ? 0 : language(name);
+    return 2 * c.foreign > c.letters ? 0 : found;
 }
 
 bool english_is(struct slice text)
 {
-    return english_or_other(text) == language("english");
+    const stop_languages found = english_or_other(text); /* This sets the lists. */
+    return found == lists.english;
 }

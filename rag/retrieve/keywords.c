@@ -81,7 +81,8 @@ enum byte_class { BYTE_OTHER, BYTE_DIGIT, BYTE_LETTER };
 static enum byte_class class_at(struct slice text, size_t at)
 {
     const unsigned char c = at < text.len ? (unsigned char)text.data[at] : ' ';
-    return isdigit(c) ? BYTE_DIGIT : isalpha(c) || c >= 0x80 ? BYTE_LETTER : BYTE_OTHER;
+    const bool is_letter = ((c | 0x20) >= 'a' && (c | 0x20) <= 'z') || c >= 0x80;
+    return is_letter ? BYTE_LETTER : char_is_digit((char)c) ? BYTE_DIGIT : BYTE_OTHER;
 }
 
 static size_t run_end(struct slice text, size_t at)
@@ -93,11 +94,22 @@ static size_t run_end(struct slice text, size_t at)
     return at;
 }
 
+/* The keywords, with the places at which their runs of letters or of digits begin. */
+struct spelling_text {
+    struct slice text;
+    uint8_t begins[SPELLED_BYTES_MAX];
+    size_t len;
+};
+
 /* Returns whether the text has a run of letters or of digits, as one word or as several. */
-static bool spells(struct slice text, struct slice run)
+static bool spells(const struct spelling_text *s, struct slice run)
 {
-    for (size_t from = 0; from < text.len; from = run_end(text, from)) {
-        for (size_t at = from, done = 0; at < text.len; at = run_end(text, at) + 1) {
+    const struct slice text = s->text;
+    for (size_t i = 0; i < s->len; i++) {
+        if ((text.data[s->begins[i]] | 0x20) != (run.data[0] | 0x20)) {
+            continue;
+        }
+        for (size_t at = s->begins[i], done = 0; at < text.len; at = run_end(text, at) + 1) {
             const size_t len = run_end(text, at) - at;
             if (len > run.len - done || strncasecmp(text.data + at, run.data + done, len) != 0) {
                 break;
@@ -111,24 +123,41 @@ static bool spells(struct slice text, struct slice run)
     return false;
 }
 
+/* Appends each word of the name that the keywords spell for the most part. */
+static void put_spelled(const struct spelling_text *keywords, struct slice name, struct buf *out)
+{
+    for (size_t begin = 0, at = 0; at < name.len; begin = ++at) {
+        size_t spelled = 0;
+        while (class_at(name, at) != BYTE_OTHER) {
+            const struct slice run = slice_make(name.data + at, run_end(name, at) - at);
+            spelled += spells(keywords, run) ? run.len : 0;
+            at += run.len;
+        }
+        if (2 * spelled > at - begin) {
+            (void)buf_append_char(out, ' ');
+            (void)buf_append(out, name.data + begin, at - begin);
+        }
+    }
+}
+
 enum shoal_err keywords_in_names(struct slice keywords, const struct passage *list, size_t len,
                                  struct arena *arena, struct slice *out)
 {
-    struct buf words;
-    buf_init(&words, SIZE_MAX / 2);
+    struct spelling_text s = { .text = { keywords.data, utf8_cut(keywords, SPELLED_BYTES_MAX) } };
+    struct buf words = buf_make(SIZE_MAX / 2);
+    for (size_t at = 0; at < s.text.len; at = run_end(s.text, at)) {
+        s.begins[s.len] = (uint8_t)at;
+        s.len += class_at(s.text, at) != BYTE_OTHER;
+    }
     (void)buf_append_slice(&words, keywords);
-    keywords.len = utf8_cut(keywords, SPELLED_BYTES_MAX);
     for (const struct passage *p = list; p < list + len; p++) {
-        const struct slice name = slice_make(p->place.data, utf8_cut(p->place, SPELLED_BYTES_MAX));
-        for (size_t begin = 0, at = 0; at < name.len; begin = ++at) {
-            size_t spelled = 0;
-            for (; class_at(name, at) != BYTE_OTHER; at = run_end(name, at)) {
-                const struct slice run = slice_make(name.data + at, run_end(name, at) - at);
-                spelled += spells(keywords, run) ? run.len : 0;
-            }
-            if (2 * spelled > at - begin) {
-                (void)buf_printf(&words, " %.*s", (int)(at - begin), name.data + begin);
-            }
+        const struct passage *same = list;
+        while (!slice_equal(same->place, p->place)) {
+            same++;
+        }
+        if (same == p) {
+            put_spelled(&s, slice_make(p->place.data, utf8_cut(p->place, SPELLED_BYTES_MAX)),
+                        &words);
         }
     }
     return buf_keep(&words, arena, out);
@@ -140,18 +169,20 @@ static float bonus_of(const struct literal *l, struct slice query)
     return KEYWORDS_QUOTE_BONUS * share * share;
 }
 
-float keywords_literal_bonus(struct slice query, const struct passage *p)
+void keywords_literal_bonuses(struct slice query, const struct passage *list, size_t len,
+                              float *out)
 {
     struct slice rest = query;
     struct literal l;
-    float bonus = 0;
+    memset(out, 0, len * sizeof(*out));
     for (size_t n = 0; n < LITERALS_MAX && literal_next(&rest, &l); n++) {
-        if (literal_is_in(l.text, p->text) || literal_is_in(l.text, p->section) ||
-            literal_is_in(l.text, p->title) || literal_is_in(l.text, p->document)) {
-            bonus += bonus_of(&l, query);
+        for (const struct passage *p = list; p < list + len; p++) {
+            if (literal_is_in(l.text, p->text) || literal_is_in(l.text, p->section) ||
+                literal_is_in(l.text, p->title) || literal_is_in(l.text, p->document)) {
+                out[p - list] += bonus_of(&l, query);
+            }
         }
     }
-    return bonus;
 }
 
 enum shoal_err keywords_literal_filter(struct slice query, struct arena *arena,

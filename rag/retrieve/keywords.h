@@ -32,10 +32,11 @@ SHOAL_MUST_CHECK enum shoal_err keywords_overlap(struct slice question,
                                                  const struct overlap_text *texts, size_t len,
                                                  struct arena *arena, float *out);
 
-/* Returns how much a passage rises for the literals of a query that it has (text/literal.h). A
+/* out[i] is how much passage i rises for the literals of a query that it has (text/literal.h). A
  * quote outweighs all else. A name counts the more, the less else the query says: "FY2022" in a
  * long question must not beat a passage that says "fiscal 2022". */
-float keywords_literal_bonus(struct slice query, const struct passage *p);
+void keywords_literal_bonuses(struct slice query, const struct passage *list, size_t len,
+                              float *out);
 /* Makes a filter for the chunks that may have a literal which counts much. It is NULL if the query
  * has none. SHOAL_ENOMEM. */
 SHOAL_MUST_CHECK enum shoal_err keywords_literal_filter(struct slice query, struct arena *arena,

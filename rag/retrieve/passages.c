@@ -121,8 +121,9 @@ static float baseline_of(const struct collection *c)
                : fingerprint_baseline(c->fingerprint);
 }
 
-enum shoal_err passage_read(const struct collection *c, const struct query_hit *hit,
-                            struct arena *arena, struct passage *out, bool *is_passage)
+/* Reads all but the similarity, whose baseline is the same for all hits. */
+static enum shoal_err read_payload(const struct collection *c, const struct query_hit *hit,
+                                   struct arena *arena, struct passage *out, bool *is_passage)
 {
     SCOPED(json_free) struct json_doc *doc = NULL;
     struct passage_payload p;
@@ -144,9 +145,6 @@ enum shoal_err passage_read(const struct collection *c, const struct query_hit *
                              .spans = p.spans,
                              .blocks = p.blocks,
                              .logit = NAN };
-    if (hit->score != 0) {
-        out->similarity = fingerprint_rescale(hit->score, baseline_of(c));
-    }
     if (p.end > p.begin && p.end - p.begin < p.text.len) {
         out->context = slice_make(p.text.data, p.text.len - (size_t)(p.end - p.begin));
     }
@@ -155,6 +153,16 @@ enum shoal_err passage_read(const struct collection *c, const struct query_hit *
     TRY(passage_keep_tenant(c, &hit->id, json_root(doc), arena, &out->tenant));
     *is_passage = p.text.len > 0;
     return passage_set_place(out, arena);
+}
+
+enum shoal_err passage_read(const struct collection *c, const struct query_hit *hit,
+                            struct arena *arena, struct passage *out, bool *is_passage)
+{
+    TRY(read_payload(c, hit, arena, out, is_passage));
+    if (hit->score != 0) {
+        out->similarity = fingerprint_rescale(hit->score, baseline_of(c));
+    }
+    return SHOAL_OK;
 }
 
 enum shoal_err passage_blocks(const struct passage *p, struct arena *arena, struct document *out)
@@ -373,6 +381,7 @@ static enum shoal_err read_hits(const struct hybrid_search *s, const struct quer
                                 const struct query_answer *worded, struct passage *list,
                                 size_t *len)
 {
+    const float baseline = baseline_of(s->collection);
     *len = 0;
     for (size_t i = 0; i < scored->len + worded->len; i++) {
         const bool has_score = i < scored->len;
@@ -383,11 +392,11 @@ static enum shoal_err read_hits(const struct hybrid_search *s, const struct quer
         }
         struct passage *p = &list[*len];
         if (is_new) {
-            TRY(passage_read(s->collection, hit, s->ctx->arena, p, &is_new));
+            TRY(read_payload(s->collection, hit, s->ctx->arena, p, &is_new));
         }
         p->is_by_words = !has_score;
         p->score = has_score ? hit->score : 0;
-        p->similarity = has_score ? p->similarity : 0;
+        p->similarity = p->score != 0 ? fingerprint_rescale(p->score, baseline) : 0;
         *len += is_new;
     }
     return SHOAL_OK;

@@ -109,7 +109,7 @@ SHOAL_MUST_CHECK enum shoal_err passage_keep_tenant(const struct collection *c,
 
 /* Whether a reranking model reads the best ones. */
 enum passages_rerank {
-    PASSAGES_RERANK_DEFAULT, /* unless it is busy */
+    PASSAGES_RERANK_DEFAULT, /* if it can change what the caller gets, and unless it is busy */
     PASSAGES_RERANK,
     PASSAGES_RERANK_NOT
 };
@@ -129,6 +129,12 @@ struct passages_tuning {
     struct passages_recency recency;
 };
 
+/* The caller prints the passages into so many tokens, and all that fit are read together. */
+struct passages_budget {
+    uint64_t tokens; /* 0: The caller gets a list, and each place in it counts. */
+    uint64_t (*tokens_of)(const struct passage *p);
+};
+
 struct passages_query {
     struct slice text;
     struct slice words;    /* Passages with these words are candidates as well; may be empty. */
@@ -138,8 +144,10 @@ struct passages_query {
     const struct filter *filter; /* NULL: none */
     enum passages_rerank rerank;
     struct passages_tuning tuning;
-    bool explains;     /* The passages show their signals. */
-    bool highlights;   /* The service gives each passage its excerpt. */
+    struct passages_budget budget;
+    bool compares_relevance; /* The caller has a threshold, or merges several searches. */
+    bool explains;           /* The passages show their signals. */
+    bool highlights;         /* The service gives each passage its excerpt. */
     bool is_unlimited; /* The request has named no limit, and gets PASSAGES_MAX for its context. */
     bool defers_metadata; /* The caller completes those that it needs (passage_metadata.h). */
     bool takes_any_field; /* Its filter is another API's, so known_fields.h does not hold. */

@@ -46,8 +46,9 @@ static const struct json_key place_keys[] = {
     { JSON_FIELD("score", struct passage, score),
       .description = "The cosine similarity of its vector and the question's." },
     { JSON_FIELD("relevance", struct passage, relevance),
-      .description = "The reranker's score, from 0 to 1. It is low for a question in other words, "
-                     "even if the passage answers it." },
+      .description =
+          "How likely it answers, from 0 to 1: by the reranker, or else by its vector and "
+          "words. It is low for a question in other words, even if it answers." },
     { JSON_FIELD_AS("id", struct passage, id, id_text_type),
       .description = "The id of its point." },
     { JSON_FIELD("begin", struct passage, begin),

@@ -30,6 +30,8 @@
 /* A search that has not asked for the reranker waits so long for it. A late call is lost, so this
  * leaves room for a slow machine. */
 #define READ_MS 10000
+/* Below this, the estimate of the first passage's relevance is too often wrong to stand alone. */
+#define ESTIMATE_MIN 0.5F
 /* So many candidates are taken apart to find a heading or a definition. */
 #define PRECEDENCES_MAX 32
 
@@ -164,11 +166,15 @@ static enum shoal_err find_precedences(const struct ranking *r)
     return rc;
 }
 
-static enum shoal_err order_first(struct ranking *r)
+static enum shoal_err order_first(struct ranking *r, const struct passage *found)
 {
-    for (struct candidate *c = r->list; c < r->list + r->len; c++) {
+    float bonuses[PASSAGES_CANDIDATES_MAX];
+    keywords_literal_bonuses(r->query->text, found, r->len, bonuses);
+    for (size_t i = 0; i < r->len; i++) {
+        struct candidate *c = &r->list[i];
         struct passage *p = &c->passage;
-        const float bonus = keywords_literal_bonus(r->query->text, p);
+        const float bonus = bonuses[i];
+        *p = found[i];
         c->has_quote = bonus >= KEYWORDS_QUOTE_BONUS;
         c->order = p->signals[SIGNAL_VECTORS] + p->signals[SIGNAL_WORDS] + p->signals[SIGNAL_NAME] +
                    calibration.ranking.topic_weight * p->topic + bonus;
@@ -191,19 +197,46 @@ static float reranker_weight(const struct ranking *r, bool is_calibrated)
 
 /* Returns how many of the first candidates the reranker reads. The less it counts, and the further
  * the first one leads, the fewer it could make the first. */
-static size_t count_contenders(const struct ranking *r)
+static size_t count_contenders(const struct ranking *r, size_t least)
 {
     const size_t depth = r->query->tuning.rerank_depth;
-    const size_t least = depth > 0 ? depth : READ_MIN;
     const size_t most = depth > 0 ? depth : READ_MAX;
     const float reach = calibration.ranking.reach_share *
                         reranker_weight(r, ranking__has_calibrated(r->models));
     size_t len = 0;
     while (len < r->len && len < most && !r->list[len].is_copy &&
-           (len < least || r->list[len].order + reach > r->list[0].order)) {
+           (len < least || len < depth || r->list[len].order + reach > r->list[0].order)) {
         len++;
     }
     return len;
+}
+
+/* Tells whether the caller takes all of the first `len` candidates, whichever their order is. */
+static bool has_room(const struct ranking *r, size_t len)
+{
+    const struct passages_budget *budget = &r->query->budget;
+    uint64_t tokens = 0;
+    for (size_t i = 0; i < len; i++) {
+        tokens += budget->tokens_of(&r->list[i].passage);
+    }
+    return len <= 1 || (len <= r->query->limit && tokens <= budget->tokens);
+}
+
+/* The reranker takes nine tenths of a search, so by default it reads only where that can change the
+ * result. Its scores also choose excerpts, and decide whether a newer passage passes an older. */
+static bool needs_reranker(const struct ranking *r)
+{
+    const struct passages_query *q = r->query;
+    if (r->len == 0 || q->rerank == PASSAGES_RERANK_NOT || q->tuning.by_words) {
+        return false;
+    }
+    if (q->rerank == PASSAGES_RERANK || q->tuning.rerank_depth > 0 || q->compares_relevance ||
+        q->highlights || has_recency(r)) {
+        return true;
+    }
+    return q->budget.tokens > 0
+               ? !has_room(r, count_contenders(r, READ_MIN))
+               : count_contenders(r, 1) > 1 || r->list[0].passage.relevance < ESTIMATE_MIN;
 }
 
 /* Brings behind the `len` contenders those that promise most, of the candidates that are newer than
@@ -276,7 +309,8 @@ static enum shoal_err add_text(struct reranker_input *in, struct passage *of,
 static enum shoal_err list_texts(struct ranking *r, struct reranker_input *in)
 {
     struct arena *arena = r->ctx->arena;
-    *in = (struct reranker_input){ .contenders = count_contenders(r), .is_english = true };
+    *in = (struct reranker_input){ .contenders = count_contenders(r, READ_MIN),
+                                   .is_english = true };
     in->contenders = has_recency(r) ? add_fresh_contenders(r, in->contenders) : in->contenders;
     for (size_t i = 0; i < in->contenders; i++) {
         struct passage *p = &r->list[i].passage;
@@ -379,13 +413,10 @@ enum shoal_err ranking_sort(struct model_router *models, const struct query_cont
     if (r.list == NULL) {
         return SHOAL_ENOMEM;
     }
-    for (size_t i = 0; i < r.len; i++) {
-        r.list[i] = (struct candidate){ .passage = found->list[i] };
-    }
-    TRY(order_first(&r));
+    TRY(order_first(&r, found->list));
     out->rerank_problem = SLICE_LIT("");
     out->is_scored = out->is_reranked = false;
-    if (r.len > 0 && q->rerank != PASSAGES_RERANK_NOT && !q->tuning.by_words) {
+    if (needs_reranker(&r)) {
         TRY(rerank(&r, out, why));
     }
     if (has_recency(&r)) {

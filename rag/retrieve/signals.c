@@ -4,16 +4,14 @@
 #include "base/scope.h"
 #include "rag/calibration.h"
 #include "rag/retrieve/code_match.h"
+#include "rag/retrieve/keyword_match.h"
 #include "rag/retrieve/keywords.h"
-#include "rag/retrieve/word_index.h"
 #include "text/code.h"
 
 #include <float.h>
 #include <math.h>
 #include <stdlib.h>
 
-/* Each passage of a section repeats its headings, so they count less than its text. */
-#define SECTION_WEIGHT 0.5f
 /* A word has this BM25 score if one passage in twenty has it. Commoner ones name no document. */
 #define NAME_SCORE_FULL 3.0f
 /* The best score by words is compared with the one of this rank. */
@@ -29,87 +27,12 @@
 #define WEIGHT_MAX 100
 
 struct signal_scoring {
-    const struct collection *collection;
     const struct query_context *ctx;
     const struct passages_query *query;
     struct passage *list;
     size_t len;
     struct slice keywords;
 };
-
-/* Adds the candidates' BM25 scores to a signal. A field without a fitting index adds nothing. */
-static enum shoal_err add_bm25(const struct signal_scoring *s, struct query_node node,
-                               enum passages_signal signal, float weight, struct errbuf *why)
-{
-    struct point_id ids[PASSAGES_CANDIDATES_MAX];
-    struct query_plan plan = { .root = node };
-    struct query_answer found;
-    if (node.text.text.len == 0) {
-        return SHOAL_OK;
-    }
-    for (size_t i = 0; i < s->len; i++) {
-        ids[i] = s->list[i].id;
-    }
-    if (filter_has_id(ids, s->len, s->ctx->arena, &plan.root.filter) != SHOAL_OK) {
-        return SHOAL_ENOMEM;
-    }
-    const enum shoal_err rc = query_run(s->collection, s->ctx, &plan, &found, why);
-    if (rc == SHOAL_EINVAL) {
-        err_clear(why);
-        return SHOAL_OK;
-    }
-    for (size_t k = 0; rc == SHOAL_OK && k < found.len; k++) {
-        for (size_t i = 0; i < s->len; i++) {
-            if (point_id_compare(&ids[i], &found.hits[k].id) == 0) {
-                s->list[i].signals[signal] += weight * found.hits[k].score;
-            }
-        }
-    }
-    return rc;
-}
-
-static enum shoal_err score_words(const struct signal_scoring *s, struct errbuf *why)
-{
-    struct slice names;
-    TRY(keywords_in_names(s->keywords, s->list, s->len, s->ctx->arena, &names));
-    for (size_t i = 0; i < WORD_INDEX_FIELDS; i++) {
-        const struct slice field = word_index_fields[i];
-        const bool is_name = slice_is(field, "title") || slice_is(field, WORD_INDEX_PATH);
-        struct query_node node = word_index_query(field, is_name ? names : s->keywords,
-                                                  (uint32_t)s->len);
-        if (is_name) {
-            node.text.k = 0; /* Only the rarity of a word counts, and not the name's length. */
-        }
-        TRY(add_bm25(s, node, is_name ? SIGNAL_NAME : SIGNAL_WORDS,
-                     slice_is(field, "section") ? SECTION_WEIGHT : 1, why));
-    }
-    return SHOAL_OK;
-}
-
-static enum shoal_err measure_overlap(const struct signal_scoring *s)
-{
-    const struct passages_query *q = s->query;
-    struct arena *arena = s->ctx->arena;
-    struct overlap_text *texts = arena_array(arena, s->len, sizeof(*texts));
-    float overlap[PASSAGES_CANDIDATES_MAX];
-    float topic[PASSAGES_CANDIDATES_MAX] = { 0 };
-    if (texts == NULL) {
-        return SHOAL_ENOMEM;
-    }
-    for (size_t i = 0; i < s->len; i++) {
-        const struct passage *p = &s->list[i];
-        texts[i] = (struct overlap_text){ .parts = { p->place, p->section, p->text } };
-    }
-    if (keywords_overlap(q->text, texts, s->len, arena, overlap) != SHOAL_OK ||
-        (q->topic.len > 0 && keywords_overlap(q->topic, texts, s->len, arena, topic) != SHOAL_OK)) {
-        return SHOAL_ENOMEM;
-    }
-    for (size_t i = 0; i < s->len; i++) {
-        s->list[i].overlap = overlap[i];
-        s->list[i].topic = topic[i];
-    }
-    return SHOAL_OK;
-}
 
 static int compare_falling(const void *a, const void *b)
 {
@@ -195,9 +118,11 @@ static void scale_words(const struct signal_scoring *s, float weight)
     }
     /* Words that most candidates have would only sink the few that say it in other words. */
     const float common = has_vectors ? common_match(s) : 0;
+    const struct slice question = s->query->text;
+    const bool asks_for_code = code_is_in(question, question);
     for (struct passage *p = s->list; p < s->list + s->len; p++) {
-        const bool has_code = code_is_in(s->query->text, p->text) ||
-                              code_is_in(s->query->text, p->section);
+        const bool has_code = asks_for_code &&
+                              (code_is_in(question, p->text) || code_is_in(question, p->section));
         p->signals[SIGNAL_WORDS] = weight * fmaxf(0, p->signals[SIGNAL_WORDS] - common) +
                                    (has_code ? calibration.ranking.code_weight : 0);
         p->signals[SIGNAL_NAME] *= calibration.ranking.name_weight / best_name;
@@ -227,7 +152,7 @@ enum shoal_err signals_measure(const struct collection *c, const struct query_co
                                const struct passages_query *q, struct signals_list *found,
                                struct errbuf *why)
 {
-    struct signal_scoring s = { c, ctx, q, found->list, .len = found->len };
+    struct signal_scoring s = { ctx, q, found->list, .len = found->len };
     const struct embedder_calibration *embedder = calibration_of_embedder(c->embedder);
     struct code_match matches[PASSAGES_CANDIDATES_MAX];
     float code_share = 0;
@@ -235,8 +160,8 @@ enum shoal_err signals_measure(const struct collection *c, const struct query_co
         return SHOAL_OK;
     }
     TRY(keywords_text(q->text, ctx->arena, &s.keywords));
-    TRY(measure_overlap(&s));
-    TRY(score_words(&s, why));
+    const struct keyword_match match = { c, ctx, s.keywords, q->topic, s.list, s.len };
+    TRY(keyword_match_measure(&match, why));
     scale_vectors(&s);
     TRY(match_code(&s, matches, &code_share));
     /* Source code repeats its words everywhere, and the default rerankers misjudge it. */

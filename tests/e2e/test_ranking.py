@@ -127,7 +127,7 @@ def test_the_reranker_reads_only_passages_that_it_could_make_the_first(server, m
 
     search(server)  # The first call finds the scale of its scores.
     assert read(weights={"reranker": 10}) == 8
-    assert read(weights={"reranker": 0.1}) == read(text='"Note 7"') == 3
+    assert read(weights={"reranker": 0.1}) == read(text='"Note 7"', rerank=True) == 3
     assert read(weights={"reranker": 0.1}, rerank_depth=12) == 12
 
 

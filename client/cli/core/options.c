@@ -32,7 +32,7 @@ const struct config_option cli_options[] = {
       .help =
           "import of .npy and .fvecs: the id of the first row; by default the first free one." },
     { OPTION("rerank", CONFIG_BOOL, NULL, NULL),
-      .help = "search, context: false skips the reranker, and true waits longer for a busy one." },
+      .help = "search, context: true always reranks, and false never does." },
     { OPTION("rerank-depth", CONFIG_U64, "N", NULL), .min = 1, .max = 64,
       .help = "search, context, ask, chat, eval: how many passages the reranker reads in full." },
     { OPTION("weights", CONFIG_STRING, "LIST", NULL),

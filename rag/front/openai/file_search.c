@@ -90,6 +90,7 @@ static enum shoal_err search(struct file_search *s, struct resource_names texts,
 {
     struct store_hits *hits = &s->searches[s->searches_len++];
     s->query.texts = texts;
+    s->query.compares_scores = s->is_small; /* See narrow_for_small_model(). */
     TRY(store_search(s->call, &s->query, hits));
     if (s->is_small && question.len > 0) {
         narrow_for_small_model(&s->chat->tools, hits);

@@ -16,6 +16,7 @@
 #define STORES_MAX 8
 #define KEY_BYTES_MAX 256
 #define NESTING_MAX 32
+#define RANKER_AUTO 0
 #define RANKER_NONE 1
 
 /* --- filters ---------------------------------------------------------------------------------- */
@@ -242,7 +243,11 @@ enum shoal_err store_search(struct call *call, const struct store_query *query,
         .limit = query->limit > 0 ? query->limit : STORE_HITS_DEFAULT,
         .filter = query->filter,
         .takes_any_field = true,
-        .rerank = query->ranker == RANKER_NONE ? PASSAGES_RERANK_NOT : PASSAGES_RERANK_DEFAULT,
+        .rerank = query->ranker == RANKER_AUTO   ? PASSAGES_RERANK_DEFAULT
+                  : query->ranker == RANKER_NONE ? PASSAGES_RERANK_NOT
+                                                 : PASSAGES_RERANK,
+        .compares_relevance = query->compares_scores || query->threshold > 0 ||
+                              query->stores.len * query->texts.len > 1,
         .tuning.weights = query->has_weights ? weights : NULL,
     };
     struct store_lookup l = { query, passages, out };

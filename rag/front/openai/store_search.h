@@ -17,6 +17,7 @@ struct store_query {
     uint32_t limit; /* 0: STORE_HITS_DEFAULT */
     unsigned ranker;
     float threshold;
+    bool compares_scores; /* The caller has a threshold of its own. */
     bool has_weights;
     float vector_weight, word_weight;
 };

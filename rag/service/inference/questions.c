@@ -142,8 +142,8 @@ static const struct json_key search_keys[] = {
       .max = PASSAGES_MAX, .description = "At most so many passages of each document." },
     { REQUEST_FILTER("filter", struct passages_query, filter) },
     { JSON_BY("rerank", take_rerank), .type = &json_bool_type,
-      .description = "With `false`, reranking is skipped. With `true`, the search waits longer for "
-                     "a busy reranker." },
+      .description = "With `true` the reranker always reads, and with `false` never. By default it "
+                     "reads if it could change the first passage." },
     { DEPTH_KEY(struct passages_query, tuning.rerank_depth) },
     { WEIGHTS_KEY(struct passages_query, tuning) },
     { RECENCY_KEY(struct passages_query, tuning.recency) },
@@ -231,7 +231,9 @@ static const struct json_key context_keys[] = {
       .if_empty = JSON_LEFT_OUT,
       .description = "Takes only so many hits, which leaves room for their sections." },
     { REQUEST_FILTER("filter", struct context_request, search.filter) },
-    { JSON_BY("rerank", take_rerank), .type = &json_bool_type, .description = "As in a search." },
+    { JSON_BY("rerank", take_rerank), .type = &json_bool_type,
+      .description = "As in a search, but by default the reranker reads only if it could change "
+                     "which hits find room." },
     { DEPTH_KEY(struct context_request, search.tuning.rerank_depth) },
     { WEIGHTS_KEY(struct context_request, search.tuning) },
     { RECENCY_KEY(struct context_request, search.tuning.recency) },
@@ -272,6 +274,8 @@ static const struct json_key context_reply_keys[] = {
       .description = "The first passage alone exceeds the budget, so only a part of it is given." },
     { JSON_FIELD("truncated", struct context_reply, hits.truncated), .if_empty = JSON_LEFT_OUT,
       .description = "The search text was too long to be embedded whole." },
+    { JSON_FIELD("reranked", struct context_reply, hits.is_reranked),
+      .description = "A reranker has scored the best hits." },
     { JSON_FIELD_AS("backlog", struct context_reply, hits.backlog, backlog_status_type) },
 };
 static const struct json_type context_reply_type = {
@@ -287,12 +291,14 @@ static enum shoal_err get_context(struct call *call, const void *request, void *
     q.text = line_strip(q.text, " \t\r\n");
     q.is_unlimited = q.limit == 0;
     q.defers_metadata = true;
+    struct slice fields = r->show_metadata;
+    TRY(choose_fields(call, &fields));
+    q.budget = context_budget(r->max_tokens, fields);
     TRY(search_passages(call, &q, &out->hits));
     SCOPED(buf_release) struct buf text = buf_make(call->arena->max);
     *c = (struct context_text){ call->part, &call->ctx, q.filter, q.text,
                                 piece_put,  &call->why, &text,    .tokens_max = r->max_tokens };
-    c->show_metadata = r->show_metadata;
-    TRY(choose_fields(call, &c->show_metadata));
+    c->show_metadata = fields;
     /* Fields that are shown count towards the budget, so all hits need theirs. */
     TRY(passages_complete_metadata(call->part, &call->ctx, NULL, out->hits.list,
                                    c->show_metadata.len > 0 ? out->hits.len : 0, &call->why));

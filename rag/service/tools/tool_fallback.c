@@ -2,8 +2,11 @@
 
 #include "base/json/json_members.h"
 #include "rag/ask/ask.h"
+#include "rag/context/context.h"
 #include "rag/ingest/documents_prepare.h"
 #include "rag/ingest/documents_read.h"
+
+#include <math.h>
 
 /* Each later try gets this share of the call's time, but no more than so long. */
 #define RETRY_SHARE 8
@@ -83,9 +86,11 @@ static const char *defer_vectors(void *request)
 enum shoal_err tool_fallback_search(struct call *call, struct json_value arguments, void *request,
                                     void *reply)
 {
-    ((struct passages_query *)request)->is_unlimited = json_f64_or(arguments, "max_tokens", 0) >
-                                                           0 &&
-                                                       json_f64_or(arguments, "limit", 0) == 0;
+    struct passages_query *q = request;
+    const uint64_t tokens = (uint64_t)fmin(fmax(json_f64_or(arguments, "max_tokens", 0), 0),
+                                           UINT32_MAX);
+    q->is_unlimited = tokens > 0 && json_f64_or(arguments, "limit", 0) == 0;
+    q->budget = context_budget(tokens, SLICE_LIT(""));
     return run_in_time(call, (tool_shortcut_fn *[]){ search_by_words }, 1, request, reply);
 }
 
