@@ -13,7 +13,7 @@ import contextlib
 import json
 import socket
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
@@ -139,7 +139,7 @@ def load_shoal(bench: Any, folder: Path, texts: Texts, vectors: np.ndarray) -> N
         f"between writes, {disk_mb} MB on disk")
 
 
-def load_tantivy(folder: Path, texts: Texts, rows: int) -> None:
+def load_tantivy(folder: Path, text_of: Callable[[int], str], rows: int) -> None:
     """One thread with memory for all rows makes one segment, which is searched fastest."""
     schema = tantivy.SchemaBuilder()
     schema.add_text_field("text", index_option="freq")
@@ -148,7 +148,7 @@ def load_tantivy(folder: Path, texts: Texts, rows: int) -> None:
     writer = tantivy.Index(schema.build(), str(folder)).writer(2 << 30, 1)
     for row in range(rows):
         document = tantivy.Document()
-        document.add_text("text", texts.text(row))
+        document.add_text("text", text_of(row))
         document.add_unsigned("id", row)
         writer.add_document(document)
     writer.commit()
@@ -241,7 +241,7 @@ def run(bench: Any) -> None:
     if not (folder / "loaded").exists():
         folder.mkdir(parents=True)
         load_shoal(bench, folder / "shoal", texts, data.vectors())
-        load_tantivy(folder / "tantivy", texts, data.rows)
+        load_tantivy(folder / "tantivy", texts.text, data.rows)
         (folder / "loaded").touch()
     index = tantivy.Index.open(str(folder / "tantivy"))
 

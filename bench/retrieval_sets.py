@@ -13,7 +13,8 @@
       Christoph911/AIKE2021_Appendix   LegalQuAD (Hoppe et al. 2021; it states no licence)
 
 - A folder with documents.jsonl and questions.jsonl. A question lists its `documents`.
-- A folder WORK/folders/NAME, as `blind_answers.py WORK folders --set tuning` makes it.
+- A folder WORK/folders/NAME, as `blind_answers.py WORK folders` makes it. Fit only on those of the
+  set `tuning`.
 - The word `manuals`: five files of Debian, with the model-labelled questions of `everyday`.
 
 SciFact and Vaswani are whole. The others are cut down to save time, so their figures are higher
@@ -322,7 +323,8 @@ def of_real_folder(folder: Path) -> JudgedSet:
     documents = [as_file(str(path.relative_to(folder)), path.read_bytes()) for path in files]
     queries = [
         Query(q["question"], frozenset([q["fact"]]), fact=q["fact"])
-        for q in read_json_lines(ROOT / "bench/answers/tuning/questions.jsonl")
+        for name in ("tuning", "blind", "unseen")
+        for q in read_json_lines(ROOT / "bench/answers" / name / "questions.jsonl")
         if q["folder"] == folder.name and q.get("fact")
     ]
     return JudgedSet(folder.name, documents, queries)

@@ -15,6 +15,8 @@
     kinds       every kind of query beside Qdrant Edge, in process and at equal recall, with a plot
     python      calls of the Python package beside Qdrant Edge and SymphonyQG
     words       BM25 over a million passages beside tantivy, and hybrid searches
+    passages    the hybrid search of passages beside LanceDB, and its BM25 beside tantivy
+    contexts    a default context beside a reranked one: CPU time, and how often it has the fact
     text        bytes written, CPU time and disk of a load of text, beside tantivy and FTS5
     tenants     what a tenant's search costs while the others grow
     served      over HTTP and NNG, 1 and 3 shards
@@ -91,6 +93,8 @@ PARTS = {
     "kinds": ("part_kinds", "run"),
     "python": ("part_python", "run"),
     "words": ("part_words", "run"),
+    "passages": ("part_passages", "run"),
+    "contexts": ("part_contexts", "run"),
     "text": ("part_text", "run"),
     "tenants": ("part_tenants", "run"),
     "served": ("part_served", "run"),
@@ -272,7 +276,13 @@ def parse() -> argparse.Namespace:
     parser.add_argument("--files", type=int, default=1000, help="of files")
     parser.add_argument("--scan-pages", type=int, default=3, help="of scans, from each manual")
     parser.add_argument("--words-dir", type=Path, metavar="DIR",
-                        help="of words: keeps what was loaded there, for the next run")
+                        help="of words and passages: keeps what was loaded there, for the next run")
+    parser.add_argument("--passage-sizes", default="30000x384,30000x1536,300000x384,300000x1536",
+                        help="of passages: sections and dimensions")
+    parser.add_argument("--context-sources", default="manuals",
+                        help="of contexts: sources of retrieval_sets.py, comma separated")
+    parser.add_argument("--context-data", type=Path, metavar="DIR",
+                        help="of contexts: keeps the collections there, for the next run")
     parser.add_argument("--text-batch", type=int, default=100, help="of text: passages a commit")
     parser.add_argument("--tenant-rows", type=int, default=200000, help="of tenants")
     parser.add_argument("--cold-rows", type=int, default=1000000, help="of cold")
