@@ -10,9 +10,8 @@
 /* One result has at most so many bytes. */
 #define RESULT_BYTES_MAX (1u << 30)
 
-static_assert((int)SHOAL_DENSE == (int)VECTOR_DENSE && (int)SHOAL_SPARSE == (int)VECTOR_SPARSE &&
-                  (int)SHOAL_MULTI == (int)VECTOR_MULTI,
-              "the public kinds are the inner ones");
+static_assert(SHOAL_DENSE == 0 && SHOAL_SPARSE == 1 && SHOAL_MULTI == 2,
+              "the public kinds have the numbers of enum vector_kind, which never change");
 
 struct shoal_id id_to_public(const struct point_id *id)
 {

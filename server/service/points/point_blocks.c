@@ -176,7 +176,6 @@ static enum shoal_err read_records(struct call *call, const struct wire_read *re
     TRY(read->kind == WIRE_READ_IDS
             ? points_retrieve(call, c, read->ids, read->ids_len, what, &page)
             : read_page(call, c, read, what, &page));
-    call_lap(call, STAGE_SHARDS);
     out->records = page.list.records;
     out->len = page.list.len;
     if (page.list.has_next) {
