@@ -2,10 +2,11 @@
 one process.
 
 The searches come over HTTP to one gateway, for ten hits without payloads. The time is the CPU time
-of all processes without their builders, which scan for live recall. A sleep is a thread that waits, and a
-switch is one that leaves its core although it could go on. System calls are counted by `perf`, in a
-turn of their own, where it may do that. What the processes use when nobody asks is subtracted from
-all of these. With --earlier, that build takes turns with this one.
+of all processes without their builders, which scan for live recall. A sleep is a thread that waits,
+and a switch is one that leaves its core although it could go on. System calls are counted by
+`perf`, in a turn of their own, where it may do that. What the processes use when nobody asks is
+subtracted from all of these. `ms` is the median time of a request by the clock. With --earlier,
+that build takes turns with this one.
 """
 
 import contextlib

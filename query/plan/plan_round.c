@@ -46,7 +46,8 @@ static void ask_winners(const struct plan_round *r, struct fanout **asked)
     fanouts_run(asked, len, r->helpers);
 }
 
-static void run_once(const struct plan_round *r)
+/* Returns the number of all steps. */
+static size_t begin_all(const struct plan_round *r)
 {
     size_t steps = 0;
     for (size_t i = 0; i < r->len; i++) {
@@ -58,19 +59,32 @@ static void run_once(const struct plan_round *r)
         job->rc = plan__begin(&r->runs[i]);
         steps += r->runs[i].steps_len;
     }
+    return steps;
+}
+
+/* Runs a phase of each plan that has not failed. */
+static void each_plan(const struct plan_round *r,
+                      enum shoal_err (*phase)(struct plan_run *run, struct query_answer *out))
+{
+    for (size_t i = 0; i < r->len; i++) {
+        struct query_job *job = &r->jobs[i];
+        job->rc = job->rc == SHOAL_OK ? phase(&r->runs[i], job->answer) : job->rc;
+    }
+}
+
+static void run_once(const struct plan_round *r)
+{
+    const size_t steps = begin_all(r);
     struct fanout **asked = (struct fanout **)arena_array(r->ctx->arena, steps, sizeof(*asked));
-    for (size_t i = 0; i < r->len && asked == NULL; i++) {
-        r->jobs[i].rc = r->jobs[i].rc == SHOAL_OK ? SHOAL_ENOMEM : r->jobs[i].rc;
+    if (asked != NULL) {
+        ask_leaves(r, asked);
+        each_plan(r, plan__rank);
+        ask_winners(r, asked);
+        each_plan(r, plan__take_winners);
     }
-    ask_leaves(r, asked);
     for (size_t i = 0; i < r->len; i++) {
         struct query_job *job = &r->jobs[i];
-        job->rc = job->rc == SHOAL_OK ? plan__rank(&r->runs[i], job->answer) : job->rc;
-    }
-    ask_winners(r, asked);
-    for (size_t i = 0; i < r->len; i++) {
-        struct query_job *job = &r->jobs[i];
-        job->rc = job->rc == SHOAL_OK ? plan__take_winners(&r->runs[i], job->answer) : job->rc;
+        job->rc = job->rc == SHOAL_OK && asked == NULL ? SHOAL_ENOMEM : job->rc;
         plan__release(&r->runs[i]);
         job->answer->coverage = coverage_of(r->collection, r->ctx->partial);
         assert(job->rc != SHOAL_OK || job->answer->len <= job->plan->root.limit);

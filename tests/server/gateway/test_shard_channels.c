@@ -16,6 +16,7 @@
 #include "server/engine.h"
 #include "server/front/nng/front_calls.h"
 #include "server/front/qdrant/settings.h"
+#include "server/service/points/points.h"
 #include "tests/support/dir.h"
 #include "tests/support/filter.h"
 #include "wire/bundle.h"
@@ -637,6 +638,37 @@ static void test_a_node_gets_one_message_for_a_round_and_one_for_its_vectors(voi
     collection_unref(c);
 }
 
+static void test_a_round_that_lacks_memory_runs_its_searches_one_by_one(void **state)
+{
+    enum { SEARCHES = 16, BYTES_MAX = 96 << 10 };
+    static const float vector[] = { 1, 0 };
+    struct fixture *f = *state;
+    struct collection *c = mixed(f);
+    SCOPED(arena_release) struct arena arena = arena_make(BYTES_MAX);
+    struct call call = {
+        .arena = &arena,
+        .ctx = { .clock = clock_real(), .deadline_ns = in_ms(60000), .arena = &arena }
+    };
+    const struct query_search search = { .vector = vector, .k = 1, .what.with_payload = true };
+    struct query_input input;
+    struct query_plan plans[SEARCHES];
+    struct query_answer answers[SEARCHES];
+    (void)write_points(f, c);
+    for (size_t i = 0; i < SEARCHES; i++) {
+        plans[i] = query_search_plan(&search, &input);
+    }
+    f->takes_bundles = true;
+    f->lone_messages = 0;
+    must(points_query_all(&call, c, plans, SEARCHES, answers), &call.why);
+    assert_true(f->lone_messages >= SEARCHES);
+    for (size_t i = 0; i < SEARCHES; i++) {
+        assert_int_equal(answers[i].len, 1);
+        assert_true(slice_is(answers[i].hits[0].payload, "{\"n\":39,\"k\":\"a\",\"t\":\"fox 4\"}"));
+    }
+    call_release(&call);
+    collection_unref(c);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 int main(void)
@@ -651,6 +683,7 @@ int main(void)
         TEST(test_a_node_gets_one_message_for_all_its_shards),
         TEST(test_a_node_that_refuses_a_bundle_gets_a_message_for_each_shard),
         TEST(test_a_node_gets_one_message_for_a_round_and_one_for_its_vectors),
+        TEST(test_a_round_that_lacks_memory_runs_its_searches_one_by_one),
     };
     return cmocka_run_group_tests_name("server/shard_channels", tests, NULL, NULL);
 }
