@@ -2,73 +2,108 @@
  * recall a little above what they were promised.
  *
  * A segment's curve (segment/recall.h) is measured with stored rows, and real queries may be harder
- * or easier. The recall sampler reports what real searches have missed. After each round of samples
- * the logarithm of the factor moves by a part of the relative error in the misses, which fall about
- * as the effort grows. That part shrinks from round to round, so the factor settles soon and then
- * follows a change of the queries without following their noise (stochastic approximation, Robbins
- * and Monro 1951).
+ * or easier. So the recall sampler repeats some real searches at each *level* of effort, and
+ * reports what these trials have missed. No user's search is an experiment.
  *
- * Each space has a factor for each range of k, since the curves err differently for each, and for
- * each class of searches, so that a mix of classes holds the recall of each. Nothing is stored: a
- * shard that is opened begins at 1.
+ * More effort is harmless. It needs only a mean of the latest samples, and goes to all searches for
+ * about as many hits, filtered ones too. Less effort is a *discount*, which is only for what was
+ * measured:
  *
- * Threads: one at a time adds samples, and any may read a factor meanwhile. Nothing blocks. */
+ *     who     It is earned by one kind of search of one caller, with different queries.
+ *     proof   These must refute that the level misses too much. The test is a bet on each sample
+ *             (Waudby-Smith and Ramdas 2024), which holds for any distribution of the misses.
+ *     where   A segment gets it once the samples that it took part in are such a proof.
+ *     which   A query that is harder than nearly all of the samples is repeated without it.
+ *     when    It lapses while no samples come.
+ *
+ * If the latest samples together miss clearly too much (Page's cumulative sum), all earlier ones
+ * are forgotten, and the discount with them. Nothing is stored: a shard that is opened begins at 1.
+ *
+ * Threads: one at a time adds samples, and any may ask for advice meanwhile. Nothing blocks. */
 #ifndef SHOAL_SHARD_EFFORT_FEEDBACK_H
 #define SHOAL_SHARD_EFFORT_FEEDBACK_H
 
-#include "base/point/vectors.h"
+#include "base/clock.h"
+#include "base/err.h"
 
 #include <stdatomic.h>
 #include <stdbool.h>
 #include <stdint.h>
 
 /* What a search is promised that states no recall. */
-#define EFFORT_RECALL_DEFAULT 0.95f
-/* The factor aims at this part of the misses that are allowed. For the default that is .965, in the
- * middle of .95 and .98, so that the noise of the samples leaves neither. */
-#define EFFORT_MISSES_AIMED 0.7f
-/* One easy query that is asked all the time must not spoil the others, so the effort falls little.
- * Patience does not fall at all, since it follows each query by itself. */
-#define EFFORT_FACTOR_MIN 0.5f
-#define EFFORT_FACTOR_MAX 8.0f
-/* A round has so many samples, or more if they have fewer than ten neighbours each. */
-#define EFFORT_ROUND_SAMPLES 20u
+#define EFFORT_RECALL_DEFAULT 0.95F
+/* Two levels double the effort, from a sixteenth to eight times that of the curves. */
+#define EFFORT_LEVELS 15U
+#define EFFORT_LEVEL_PLAIN 8U /* Its factor is 1, and those below are discounts. */
+/* A mean is believed from so many samples on, or more if they have under ten neighbours each. */
+#define EFFORT_SAMPLES_MIN 20U
 /* Searches for more hits give no samples. */
-#define EFFORT_K_MAX 100u
-#define EFFORT_K_RANGES 4
+#define EFFORT_K_MAX 100U
+/* So many kinds are remembered. */
+#define EFFORT_CONTROLS 32U
 
 enum effort_class {
     EFFORT_DEFAULT, /* The curve gives the effort for the default recall. */
     EFFORT_STATED,  /* The curve gives the effort for a stated recall. */
-    EFFORT_PATIENT, /* The query is unlike the rows, and the index decides when to stop. */
-    EFFORT_CLASSES
+    /* The query is unlike the rows, and the index decides when to stop. That follows each query by
+     * itself, and gets no discount. */
+    EFFORT_PATIENT,
 };
 
+/* The searches that share a discount. */
+struct effort_kind {
+    uint64_t flow; /* who asks (base/flows.h) */
+    uint32_t space, k;
+    enum effort_class of;
+    float share;  /* as in struct shard_query */
+    float recall; /* that they are promised */
+};
+
+struct effort_sample {
+    struct effort_kind kind; /* Its recall is below 1. */
+    uint32_t number;         /* from 1 on, ascending */
+    uint32_t query;          /* a hash of the vector */
+    float hardness;          /* any measure that grows with the effort that a query needs */
+    uint8_t neighbours;      /* 1..EFFORT_K_MAX */
+    uint8_t missed[EFFORT_LEVELS];
+};
+
+/* What searches of a kind are to do. */
+struct effort_advice {
+    float factor; /* at least 1: where no discount applies */
+    /* A segment has the discount of a level if it took part in the samples from this number on. */
+    uint32_t proven_since[EFFORT_LEVEL_PLAIN];
+    float hardness_max;
+};
+
+/* Only effort_feedback.c looks inside. */
 struct effort_control {
-    _Atomic float factor;
-    uint32_t rounds;
-    uint32_t samples, neighbours, found; /* in this round */
-    float allowed;                       /* misses in this round */
+    _Atomic uint64_t key; /* 0: it is not in use, nor are those behind it */
+    _Atomic uint64_t lapses_ns;
+    _Atomic uint32_t proven_since[EFFORT_LEVEL_PLAIN];
+    _Atomic float hardness_max;
+    _Atomic float factor; /* without a discount */
+    struct effort_history *history;
 };
 
 struct effort_feedback {
-    struct effort_control controls[SPACES_MAX][EFFORT_CLASSES][EFFORT_K_RANGES];
+    const struct clock *clock;
+    struct effort_control controls[EFFORT_CONTROLS];
 };
 
-/* A search for k hits in a space has found `found` of its true neighbours. */
-struct effort_sample {
-    uint32_t space, k;
-    enum effort_class of;
-    float recall; /* that it was promised; below 1 */
-    uint32_t neighbours, found;
-};
+void effort_feedback_init(struct effort_feedback *f, const struct clock *clock);
+void effort_feedback_release(struct effort_feedback *f);
 
-void effort_feedback_init(struct effort_feedback *f);
-float effort_feedback_factor(const struct effort_feedback *f, uint32_t space, enum effort_class of,
-                             uint32_t k);
-/* Returns whether the sample has ended a round. */
-bool effort_feedback_add(struct effort_feedback *f, const struct effort_sample *sample);
-/* The greatest of the factors that have had a round, or else 1. For the thread that adds. */
+float effort_level_factor(unsigned level);
+struct effort_advice effort_feedback_advise(const struct effort_feedback *f,
+                                            const struct effort_kind *kind);
+/* The factor for a segment that has taken part in the samples from this number on; 0: in none. */
+float effort_advice_factor(const struct effort_advice *advice, uint32_t first_sample);
+
+/* SHOAL_ENOMEM. */
+SHOAL_MUST_CHECK enum shoal_err effort_feedback_add(struct effort_feedback *f,
+                                                    const struct effort_sample *sample);
+/* The greatest of the factors that samples have decided, or else 1. For the thread that adds. */
 float effort_feedback_greatest(const struct effort_feedback *f);
 
 #endif

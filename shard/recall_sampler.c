@@ -1,5 +1,6 @@
 #include "shard/recall_sampler.h"
 
+#include "base/hash.h"
 #include "base/mem.h"
 #include "shard/filter/filter.h"
 
@@ -25,9 +26,8 @@ struct recall_sample {
     enum distance distance;
     uint64_t applied;
     bool gives_feedback;
-    enum effort_class of;
-    float recall;
-    uint32_t depth; /* so many hits are compared */
+    struct effort_sample feedback; /* until the trials: without number, neighbours and misses */
+    uint32_t depth;                /* so many hits are compared */
     struct shard_hit hits[EFFORT_K_MAX];
     uint32_t len;
     char bytes[]; /* the vector, then the filter */
@@ -51,13 +51,13 @@ void recall_sampler_release(struct recall_sampler *r)
 /* --- the other answer ------------------------------------------------------------------------- */
 
 /* How many of the truth's first `len` hits the search found. One as good as the last counts. */
-static uint32_t count_found(const struct recall_sample *s, const struct shard_hit *truth,
-                            size_t len)
+static uint32_t count_found(enum distance distance, const struct shard_hit *hits, size_t hits_len,
+                            const struct shard_hit *truth, size_t len)
 {
     uint32_t found = 0;
     const float worst = truth[len - 1].score;
-    for (uint32_t i = 0; i < s->len && i < len; i++) {
-        found += !distance_better(s->distance, worst, s->hits[i].score);
+    for (size_t i = 0; i < hits_len && i < len; i++) {
+        found += !distance_better(distance, worst, hits[i].score);
     }
     return found;
 }
@@ -97,20 +97,40 @@ static void drop_changed(struct recall_sample *s, struct recall_truth *truth)
     truth->len = truth->len < depth ? truth->len : depth;
 }
 
-static void report(const struct recall_sample *s, const struct shard_hit *truth, size_t len)
+static void count_recall(struct recall_sample *s, struct recall_truth *truth)
 {
     const struct recall_host *host = &s->sampler->host;
-    const size_t first = len < DEPTH ? len : DEPTH;
-    host->count(host->arg, first, count_found(s, truth, first));
-    if (s->gives_feedback) {
-        const struct effort_sample sample = { .space = s->q.space,
-                                              .k = s->q.k,
-                                              .of = s->of,
-                                              .recall = s->recall,
-                                              .neighbours = (uint32_t)len,
-                                              .found = count_found(s, truth, len) };
-        host->feed_back(host->arg, &sample);
+    if (truth->applied != s->applied) {
+        drop_changed(s, truth);
     }
+    const size_t len = truth->len < DEPTH ? truth->len : DEPTH;
+    if (len > 0) {
+        host->count(host->arg, len, count_found(s->distance, s->hits, s->len, truth->hits, len));
+    }
+}
+
+/* The trials follow the scan at once, so hardly a neighbour changes in between. If one fails, as
+ * when the shard closes, there is no feedback. */
+static void try_levels(const struct recall_sample *s, const struct recall_truth *truth)
+{
+    const struct recall_host *host = &s->sampler->host;
+    struct effort_sample sample = s->feedback;
+    const enum effort_class of = sample.kind.of;
+    sample.number = host->begin_trials(host->arg);
+    sample.neighbours = (uint8_t)truth->len;
+    size_t missed = truth->len;
+    for (unsigned level = of == EFFORT_PATIENT ? EFFORT_LEVEL_PLAIN : 0;
+         level < EFFORT_LEVELS && missed > 0; level++) {
+        struct shard_hit hits[EFFORT_K_MAX];
+        size_t n = 0;
+        if (host->try_effort(host->arg, &s->q, of, effort_level_factor(level), hits, &n) !=
+            SHOAL_OK) {
+            return;
+        }
+        missed = truth->len - count_found(s->distance, hits, n, truth->hits, truth->len);
+        sample.missed[level] = (uint8_t)missed;
+    }
+    host->feed_back(host->arg, &sample);
 }
 
 /* Returns whether the rows were on the disk. */
@@ -118,6 +138,7 @@ static bool compare(struct recall_sample *s)
 {
     const struct recall_sampler *r = s->sampler;
     struct recall_truth truth = { .len = 0 };
+    s->q.deadline_ns = clock_mono_ns(r->clock) + SCAN_DEADLINE_NS;
     struct shard_query q = s->q;
     struct arena arena;
     arena_init(&arena, FILTER_ARENA_MAX);
@@ -127,13 +148,11 @@ static bool compare(struct recall_sample *s)
     }
     q.params.exact = true;
     q.k = s->depth;
-    q.deadline_ns = clock_mono_ns(r->clock) + SCAN_DEADLINE_NS;
-    const enum shoal_err rc = r->host.scan(r->host.arg, &q, &truth);
-    if (rc == SHOAL_OK && truth.len > 0 && truth.applied != s->applied) {
-        drop_changed(s, &truth);
-    }
-    if (rc == SHOAL_OK && truth.len > 0) {
-        report(s, truth.hits, truth.len);
+    if (r->host.scan(r->host.arg, &q, &truth) == SHOAL_OK && truth.len > 0) {
+        if (s->gives_feedback) {
+            try_levels(s, &truth);
+        }
+        count_recall(s, &truth);
     }
     arena_release(&arena);
     return truth.on_disk;
@@ -180,8 +199,9 @@ static struct recall_sample *copy(struct recall_sampler *r, const struct recall_
                                  .distance = a->distance,
                                  .applied = a->applied,
                                  .gives_feedback = a->gives_feedback,
-                                 .of = a->of,
-                                 .recall = a->recall,
+                                 .feedback = { .kind = a->kind,
+                                               .query = (uint32_t)hash64(a->q->vector, vector_len),
+                                               .hardness = a->hardness },
                                  .depth = a->gives_feedback ? a->q->k : DEPTH };
     assert(s->depth <= EFFORT_K_MAX);
     s->depth = a->depth_max > 0 && a->depth_max < s->depth ? a->depth_max : s->depth;

@@ -4,7 +4,8 @@
  *     a job of the builders' pool       -> repeats the search by a scan, and compares
  *
  * The result is recall@10 for what users really search, filters included: found / sampled. A search
- * whose effort follows the live recall is also compared at its own k, for effort_feedback.h.
+ * whose effort follows the live recall is also tried at the levels of effort_feedback.h, from the
+ * lowest to the first that misses nothing. These trials are compared with the same scan.
  *
  * One search is kept at a time, at most one in a second, and so few that their scans take 2 % of a
  * core. Scans of rows on the disk slow searches down, and get a tenth of that.
@@ -40,7 +41,11 @@ struct recall_host {
     enum shoal_err (*scan)(void *arg, const struct shard_query *q, struct recall_truth *out);
     /* The search has found `found` of the true neighbours. */
     void (*count)(void *arg, uint64_t neighbours, uint64_t found);
-    /* The same for all hits of a search that gives feedback. */
+    /* The next three are for a search that gives feedback. This one returns the sample's number. */
+    uint32_t (*begin_trials)(void *arg);
+    /* Answers the query with this factor on the effort of its class. `hits` has room for k. */
+    enum shoal_err (*try_effort)(void *arg, const struct shard_query *q, enum effort_class of,
+                                 float factor, struct shard_hit *hits, size_t *n_out);
     void (*feed_back)(void *arg, const struct effort_sample *sample);
     void *arg;
 };
@@ -71,11 +76,11 @@ struct recall_answer {
     enum distance distance; /* of the scores */
     const struct shard_hit *hits;
     size_t len;
-    uint32_t depth_max;  /* No more hits than these are compared; 0: no such limit. */
-    uint64_t applied;    /* log index of the generation that was searched */
-    bool gives_feedback; /* then q->k is at most EFFORT_K_MAX */
-    enum effort_class of; /* for the feedback, as is the next */
-    float recall;
+    uint32_t depth_max;      /* No more hits than these are compared; 0: no such limit. */
+    uint64_t applied;        /* log index of the generation that was searched */
+    bool gives_feedback;     /* then q->k is at most EFFORT_K_MAX */
+    struct effort_kind kind; /* for the feedback, as is the next */
+    float hardness;
 };
 /* Called after each search that an index answered. Keeps it or not. */
 void recall_sampler_offer(struct recall_sampler *r, const struct recall_answer *answer);

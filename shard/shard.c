@@ -383,6 +383,7 @@ void shard_close(struct shard *s)
     pacer_release(&s->pacer);
     write_gate_release(&s->gate);
     recall_sampler_release(&s->sampler);
+    effort_feedback_release(&s->feedback);
     health_release(&s->health);
     range_cache_release(&s->ranges);
     row_set_cache_release(&s->row_sets);

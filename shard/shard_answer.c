@@ -1,5 +1,6 @@
 /* Requests of all kinds: room for the answer, and the call that makes it. */
 #include "shard/hiding.h"
+#include "shard/search/search.h"
 #include "shard/shard.h"
 #include "shard/shard_erase.h"
 #include "shard/shard_fill.h"
@@ -31,7 +32,8 @@ static enum shoal_err try_search(struct answering a, bool *has_lost_hits)
         return SHOAL_ENOMEM;
     }
     a.out->hits = hits;
-    enum shoal_err rc = shard_search(a.shard, q, hits, &a.out->len, &a.out->plan, &a.out->why);
+    enum shoal_err rc = shard__search(a.shard, q, (struct search_purpose){ .flow = a.q->flow },
+                                      hits, &a.out->len, &a.out->plan, &a.out->why);
     const bool needs_records = what.with_payload || what.spaces != 0;
     if (rc != SHOAL_OK || (!needs_records && what.small_bytes == 0)) {
         return rc;

@@ -138,6 +138,7 @@ struct shard {
     atomic_bool batch_waits; /* for `writer` */
     struct recall_sampler sampler;
     struct effort_feedback feedback; /* the sampler's job adds to it */
+    uint32_t samples_tried;          /* by that job */
     struct pacer pacer;              /* of writes */
     struct admission admission;
     _Atomic enum shard_admitter admitter;

@@ -18,7 +18,6 @@
 #define SHOAL_SHARD_SHARD_VIEW_H
 
 #include "base/work.h"
-#include "shard/effort_feedback.h"
 #include "shard/field/field.h"
 #include "shard/field/json_path.h"
 #include "shard/filter/filter.h"
@@ -66,17 +65,13 @@ struct state *shard__state(struct shard *s);
 
 /* --- live recall ------------------------------------------------------------------------------ */
 
+struct effort_feedback;
 struct recall_answer;
 
-/* The factor on the effort of a search for k hits that names no ef or nprobe. */
-float shard__effort_factor(const struct shard *s, uint32_t space, enum effort_class of, uint32_t k);
+const struct effort_feedback *shard__feedback(const struct shard *s);
 /* Called after a search that an index answered. Now and then the search is repeated later, by a
  * scan, to measure recall (recall_sampler.h) and, if it gives feedback, to adjust the effort. */
 void shard__offer_sample(struct shard *s, const struct recall_answer *answer);
-/* shard_search for the recall sampler, whose query is exact. It spares vectors that are on the
- * disk, since reading them all would push the codes out of memory. */
-SHOAL_MUST_CHECK enum shoal_err shard__search_sample(struct shard *s, const struct shard_query *q,
-                                                     struct shard_hit *hits, size_t *n_out);
 
 /* --- views ------------------------------------------------------------------------------------ */
 

@@ -1,6 +1,6 @@
 /* Aim: what the steps of a search have learnt so far. With the query and the shard it is all that
  * the next scope and plan are made from. Only the loop of search.c changes it, after an outcome
- * (step.h) has asked for a repetition. It begins zeroed.
+ * (step.h) has asked for a repetition. It begins zeroed, but for its purpose.
  *
  * Threads: a plain value. */
 #ifndef SHOAL_SHARD_SEARCH_AIM_H
@@ -27,9 +27,18 @@ struct search_sequel {
     struct search_yardstick yardstick;
 };
 
-struct search_aim {
+/* What the caller says beside the query. */
+struct search_purpose {
+    uint64_t flow; /* who asks (base/flows.h) */
     /* It is the scan of the recall sampler, for which codes suffice if vectors are on the disk. */
     bool is_sample;
+    /* Above 0: it is a trial of the sampler, with this factor on its effort or on its patience. */
+    float trial_factor;
+    bool tries_patience;
+};
+
+struct search_aim {
+    struct search_purpose purpose;
 
     /* For the scope. */
     bool is_eager;          /* The filter tests every row at once. */
@@ -37,6 +46,7 @@ struct search_aim {
 
     /* For the plan. */
     bool is_patient;           /* The indexes decide when to stop (effort.h). */
+    bool is_hard;              /* It gets no discount on its effort (effort_feedback.h). */
     bool rescores_in_segments; /* even where memory is short (rescore.c) */
     struct search_sequel sequel;
 };

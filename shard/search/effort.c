@@ -41,12 +41,17 @@ float search__promised_recall(const struct search_scope *s)
     return stated > 0 || search__names_effort(s) ? stated : EFFORT_RECALL_DEFAULT;
 }
 
-enum effort_class search__effort_class(const struct search_plan *plan)
+struct effort_kind search__effort_kind(const struct search_plan *plan)
 {
-    if (plan->is_patient) {
-        return EFFORT_PATIENT;
-    }
-    return search__stated_recall(plan->scope) > 0 ? EFFORT_STATED : EFFORT_DEFAULT;
+    const struct search_scope *s = plan->scope;
+    const enum effort_class by_curve = search__stated_recall(s) > 0 ? EFFORT_STATED
+                                                                    : EFFORT_DEFAULT;
+    return (struct effort_kind){ .flow = plan->purpose.flow,
+                                 .space = s->q->space,
+                                 .k = plan->limit,
+                                 .of = plan->is_patient ? EFFORT_PATIENT : by_curve,
+                                 .share = s->q->share,
+                                 .recall = search__promised_recall(s) };
 }
 
 /* --- feedback --------------------------------------------------------------------------------- */
@@ -83,21 +88,35 @@ bool search__gives_feedback(const struct search_plan *plan)
     return is_plain(plan) && rows_scanned(plan) <= search__scope_len(plan->scope) / FEW_SCANNED;
 }
 
-static float factor_of(const struct search_plan *plan, enum effort_class of)
+/* A search that is not plain gets no discount, since no sample would show what that costs it. */
+void search__take_advice(struct search_plan *plan, const struct search_aim *aim)
 {
-    return shard__effort_factor(plan->scope->shard, plan->scope->q->space, of, plan->limit);
+    if (aim->purpose.trial_factor > 0) {
+        plan->advice = (struct effort_advice){ .factor = aim->purpose.trial_factor };
+        return;
+    }
+    const struct effort_kind kind = search__effort_kind(plan);
+    plan->advice = effort_feedback_advise(shard__feedback(plan->scope->shard), &kind);
+    if (aim->is_hard || !is_plain(plan)) {
+        plan->advice = (struct effort_advice){ .factor = plan->advice.factor };
+    }
 }
 
-/* The effort as live recall has corrected it. A search that is not plain gets only an increase,
- * since no sample would show what a decrease costs it. No increase goes beyond the end of the
- * curves, where more effort hardly finds more. A patient search has its factor on patience. */
-static uint32_t corrected_effort(const struct search_plan *plan, enum index_kind kind, float effort)
+/* `segment` may be NULL. A patient search has its factor on patience. */
+static float factor_in(const struct search_plan *plan, const struct segment *segment)
 {
-    const enum effort_class of = search__effort_class(plan);
-    const float factor = of == EFFORT_PATIENT ? 1 : factor_of(plan, of);
+    const uint32_t first_sample = segment == NULL ? 0 : recall_first_sample(segment);
+    return plan->is_patient ? 1 : effort_advice_factor(&plan->advice, first_sample);
+}
+
+/* The effort as live recall has corrected it. No increase goes beyond the end of the curves, where
+ * more effort hardly finds more. */
+static uint32_t corrected_effort(const struct search_plan *plan, const struct segment *segment,
+                                 enum index_kind kind, float effort)
+{
     const float most = fmaxf(effort, (float)recall_effort(kind, RECALL_STEPS - 1));
     const float own = effort * search__share_of_effort(plan);
-    return (uint32_t)ceilf(fminf(own * (is_plain(plan) ? factor : fmaxf(factor, 1)), most));
+    return (uint32_t)ceilf(fminf(own * factor_in(plan, segment), most));
 }
 
 /* --- curves ----------------------------------------------------------------------------------- */
@@ -118,8 +137,8 @@ void search__stated_effort(const struct search_plan *plan, struct search_read *r
         return;
     }
     struct index_query *iq = &read->query;
-    const struct recall_curve *curve = segment_recall(s->g->segments[read->segment].segment,
-                                                      s->q->space);
+    const struct segment *segment = s->g->segments[read->segment].segment;
+    const struct recall_curve *curve = segment_recall(segment, s->q->space);
     const float aim = fminf(1 - ((1 - wanted) * STATED_MISSES),
                             recall_greatest(curve, plan->limit));
     float expected = 0;
@@ -134,7 +153,7 @@ void search__stated_effort(const struct search_plan *plan, struct search_read *r
     } else { /* A narrow walk stays in the first cluster, which suits only stored rows. */
         effort = fmaxf(effort, EF_MISSES / (1 - fminf(wanted, EF_RECALL_MAX)));
     }
-    iq->ef = iq->nprobe = corrected_effort(plan, kind, effort);
+    iq->ef = iq->nprobe = corrected_effort(plan, segment, kind, effort);
     iq->late_hits_max = late_hits_max(plan, wanted);
     read->stated_effort = iq->ef;
     read->measured_recall = expected;
@@ -165,7 +184,7 @@ static uint32_t lists_effort(const struct search_plan *plan, const struct segmen
             const float least = recall_nprobe_for(curve, RECALL_DEPTH_MIN, RECALL_DEFAULT_LISTS);
             nprobe = fmaxf(nprobe, least / search__share_of_effort(plan));
         }
-        return corrected_effort(plan, INDEX_IVF_FLAT, nprobe);
+        return corrected_effort(plan, segment, INDEX_IVF_FLAT, nprobe);
     }
     const float wanted = fminf(1 - (EF_MISSES / (float)(ef < EF_LEAST ? EF_LEAST : ef)),
                                EF_RECALL_MAX);
@@ -194,7 +213,7 @@ uint32_t search__graph_effort(const struct search_plan *plan, const struct segme
     const uint32_t measured = segment != NULL ? measured_effort(plan, segment) : 0;
     const double share = (double)live / (double)rows;
     const double ef = fmax(INDEX_EF_DEFAULT * pow(share, 0.4), measured * pow(share, 0.2));
-    const uint32_t corrected = corrected_effort(plan, INDEX_HNSW, (float)floor(ef));
+    const uint32_t corrected = corrected_effort(plan, segment, INDEX_HNSW, (float)floor(ef));
     return corrected < EF_LEAST ? EF_LEAST : corrected;
 }
 
@@ -215,7 +234,7 @@ bool search__begins_patient(const struct search_scope *s)
 void search__be_patient(const struct search_plan *plan, struct index_query *iq)
 {
     const struct search_scope *s = plan->scope;
-    const float factor = factor_of(plan, EFFORT_PATIENT);
+    const float factor = plan->advice.factor;
     const float weight = fmaxf(s->q->params.miss_weight, 1) * factor * factor;
     iq->missed_max = (1 - search__promised_recall(s)) / weight;
     iq->k = iq->k > SEARCH_PATIENT_K_MIN ? iq->k : SEARCH_PATIENT_K_MIN;
@@ -245,17 +264,11 @@ static float tolerance_of(const struct search_scope *s)
     return misses >= 1 ? 1 : fmaxf(1 + (logf(misses) / logf(MISSES_PER_TOLERANCE)), -1);
 }
 
-enum shoal_err search__is_unlike(const struct search_plan *plan, const struct topk *top, bool *out,
-                                 struct errbuf *why)
+static enum shoal_err is_unlike(const struct search_plan *plan,
+                                const struct segment_contrast *contrast, const struct topk *top,
+                                bool *out, struct errbuf *why)
 {
     const struct search_scope *s = plan->scope;
-    *out = false;
-    const struct segment *segment = plan->yardstick.segment;
-    if (plan->is_patient || segment == NULL || !may_be_patient(s)) {
-        return SHOAL_OK;
-    }
-    const struct segment_contrast *contrast = NULL;
-    TRY(contrast_of(segment, s->q->space, &contrast, why));
     const size_t rank = s->is_narrowed || plan->k > CONTRAST_RANK ? CONTRAST_RANK : plan->k;
     const float worst = contrast_worst_usual(contrast, plan->vector, rank, tolerance_of(s));
     *out = !has_hits_within(s, top, worst);
@@ -263,6 +276,43 @@ enum shoal_err search__is_unlike(const struct search_plan *plan, const struct to
         float score = 0;
         TRY(contrast_probe(contrast, plan->vector, &score, why));
         *out = distance_better(top->distance, worst, score);
+    }
+    return SHOAL_OK;
+}
+
+static bool has_discount(const struct search_plan *plan)
+{
+    for (size_t i = 0; i < plan->reads_len; i++) {
+        if (factor_in(plan, plan->scope->g->segments[plan->reads[i].segment].segment) < 1) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* A trial shows what its effort finds, so it is never repeated. */
+enum shoal_err search__judge_query(const struct search_plan *plan, const struct topk *top,
+                                   struct search_outcome *outcome, struct errbuf *why)
+{
+    const struct search_scope *s = plan->scope;
+    const struct segment *segment = plan->yardstick.segment;
+    if (plan->is_patient || plan->purpose.trial_factor > 0 || segment == NULL ||
+        !may_be_patient(s)) {
+        return SHOAL_OK;
+    }
+    const struct segment_contrast *contrast = NULL;
+    bool needs_patience = false;
+    TRY(contrast_of(segment, s->q->space, &contrast, why));
+    TRY(is_unlike(plan, contrast, top, &needs_patience, why));
+    if (needs_patience) {
+        outcome->repeat = SEARCH_QUERY_IS_UNLIKE;
+        return SHOAL_OK;
+    }
+    if (top->len > 0) {
+        outcome->hardness = contrast_flatness(contrast, plan->vector, top->hits[0].score);
+    }
+    if (outcome->hardness > plan->advice.hardness_max && has_discount(plan)) {
+        outcome->repeat = SEARCH_QUERY_IS_HARD;
     }
     return SHOAL_OK;
 }

@@ -4,7 +4,7 @@
  * promised a recall, stated or the default, and three things keep the promise:
  *
  *     the curve   the effort that the segment's own rows needed for it (segment/recall.h)
- *     feedback    a factor on that effort, by what real searches have missed (effort_feedback.h)
+ *     feedback    a factor on that effort, by what real queries need (effort_feedback.h)
  *     patience    a search for which the curve says nothing goes on until no more hits come
  *                 (index/patience.h)
  *
@@ -16,8 +16,7 @@
 #ifndef SHOAL_SHARD_SEARCH_EFFORT_H
 #define SHOAL_SHARD_SEARCH_EFFORT_H
 
-#include "index/scan.h"
-#include "shard/search/plan.h"
+#include "shard/search/step.h"
 
 /* A patient search looks for so many hits at least: fewer come too rarely to judge by. */
 #define SEARCH_PATIENT_K_MIN 10U
@@ -30,6 +29,8 @@ bool search__begins_patient(const struct search_scope *s);
 
 /* --- for a plan that is being made, and has its k, depth and patience ------------------------- */
 
+/* Sets the plan's advice, which all below go by. */
+void search__take_advice(struct search_plan *plan, const struct search_aim *aim);
 /* If a recall is stated: sets the effort that the segment needs for it, or a scan. */
 void search__stated_effort(const struct search_plan *plan, struct search_read *read);
 /* Sets nprobe for a search that has none. */
@@ -43,11 +44,13 @@ void search__be_patient(const struct search_plan *plan, struct index_query *iq);
 
 /* --- after a step ----------------------------------------------------------------------------- */
 
-/* Whether the rows in `top`, which is not finished yet, call for a repetition with patience. */
-SHOAL_MUST_CHECK enum shoal_err search__is_unlike(const struct search_plan *plan,
-                                                  const struct topk *top, bool *out,
-                                                  struct errbuf *why);
-enum effort_class search__effort_class(const struct search_plan *plan);
+/* Says whether the rows in `top`, which is not finished yet, call for a repetition with patience or
+ * without a discount. Hardness is the flatness of the last of them (segment/contrast.h). */
+SHOAL_MUST_CHECK enum shoal_err search__judge_query(const struct search_plan *plan,
+                                                    const struct topk *top,
+                                                    struct search_outcome *outcome,
+                                                    struct errbuf *why);
+struct effort_kind search__effort_kind(const struct search_plan *plan);
 /* Whether the recall of this plan's hits tells if the effort of its class is right. */
 bool search__gives_feedback(const struct search_plan *plan);
 

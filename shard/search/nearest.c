@@ -217,8 +217,5 @@ enum shoal_err search__rank_nearest(struct search_step *step, struct errbuf *why
         }
         scan_chunk(step, i);
     }
-    bool is_unlike = false;
-    TRY(search__is_unlike(plan, &step->top, &is_unlike, why));
-    step->outcome.repeat = is_unlike ? SEARCH_QUERY_IS_UNLIKE : SEARCH_DONE;
-    return SHOAL_OK;
+    return search__judge_query(plan, &step->top, &step->outcome, why);
 }

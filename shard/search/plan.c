@@ -178,7 +178,8 @@ static void plan_judging(struct search_plan *plan, const struct search_aim *aim)
 enum shoal_err search__plan(struct search_plan *plan, const struct search_scope *scope,
                             const struct search_aim *aim, struct errbuf *why)
 {
-    *plan = (struct search_plan){ .scope = scope, .vector = scope->q->vector };
+    *plan =
+        (struct search_plan){ .scope = scope, .vector = scope->q->vector, .purpose = aim->purpose };
     plan_judging(plan, aim);
     const bool reads_rows = scope->ranking != SEARCH_BY_TEXT && scope->q->ids == NULL;
     const size_t reads = reads_rows ? scope->g->segments_len : 0;

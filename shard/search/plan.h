@@ -17,6 +17,7 @@
 #ifndef SHOAL_SHARD_SEARCH_PLAN_H
 #define SHOAL_SHARD_SEARCH_PLAN_H
 
+#include "shard/effort_feedback.h"
 #include "shard/search/scope.h"
 
 /* Hits that a segment with few dead rows is asked for beyond k. */
@@ -70,6 +71,8 @@ struct search_plan {
     uint32_t k;  /* rows that it looks for: `limit`, or fewer by the shard's share (share.h) */
     float depth; /* The recall of so many hits counts. */
     bool is_patient; /* The indexes decide when to stop (effort.h). */
+    struct search_purpose purpose;
+    struct effort_advice advice; /* of a search by nearness */
 
     struct search_read *reads; /* ascending by segment */
     size_t reads_len;

@@ -121,7 +121,7 @@ static void ask_segment(const struct search_plan *plan, const struct search_aim 
     iq->prepared = s->q->prepared;
     iq->no_rescore = s->q->params.no_rescore;
     iq->exact = s->q->params.exact || must_compare || !search__index_fits(s, read->segment);
-    iq->codes_suffice = aim->is_sample && !must_compare;
+    iq->codes_suffice = aim->purpose.is_sample && !must_compare;
     iq->nprobe = widen(s, iq->nprobe, INDEX_NLIST_MAX);
     if (read->index == INDEX_HNSW) { /* Lists take ef for a recall. */
         iq->ef = widen(s, iq->ef, INDEX_EF_MAX);
@@ -198,7 +198,8 @@ void search__plan_nearest(struct search_plan *plan, const struct search_aim *aim
 {
     const struct search_scope *s = plan->scope;
     search__take_share(plan);
-    plan->is_patient = aim->is_patient || search__begins_patient(s);
+    plan->is_patient = aim->is_patient || aim->purpose.tries_patience || search__begins_patient(s);
+    search__take_advice(plan, aim);
     plan->yardstick = aim->sequel.yardstick;
     const size_t spare = !aim->rescores_in_segments && rescores_together(s)
                              ? SPARE_CANDIDATES(plan->k)

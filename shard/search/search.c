@@ -8,6 +8,8 @@
  *
  * Most searches take one step. The loop ends, since each reason either sets a flag of the aim that
  * rules it out, deepens a pass towards SEARCH_K_MAX, or counts against TRIES_MAX. */
+#include "shard/search/search.h"
+
 #include "shard/recall_sampler.h"
 #include "shard/search/effort.h"
 #include "shard/search/pass.h"
@@ -38,7 +40,8 @@ static void leave_scope(struct search *s)
 }
 
 /* Tells the builder and the recall sampler of a search that an index has answered. */
-static void note_answer(const struct search_plan *plan, const struct shard_hit *hits, size_t len)
+static void note_answer(const struct search_plan *plan, const struct shard_hit *hits,
+                        const struct search_outcome *outcome)
 {
     const struct search_scope *s = plan->scope;
     const struct shard_query *q = s->q;
@@ -46,7 +49,7 @@ static void note_answer(const struct search_plan *plan, const struct shard_hit *
     while (i < plan->reads_len && !search__is_indexed(plan, &plan->reads[i])) {
         i++;
     }
-    if (i == plan->reads_len) {
+    if (i == plan->reads_len || plan->purpose.trial_factor > 0) {
         return;
     }
     shard__note_search(s->shard);
@@ -59,12 +62,12 @@ static void note_answer(const struct search_plan *plan, const struct shard_hit *
         .vector_bytes = s->space.dim * sizeof(float),
         .distance = q->distance != 0 ? q->distance : s->g->schema.spaces[q->space].distance,
         .hits = hits,
-        .len = len,
+        .len = outcome->hits_len,
         .depth_max = (uint32_t)lroundf(fminf(plan->depth, (float)q->k)),
         .applied = s->g->applied,
         .gives_feedback = search__gives_feedback(plan),
-        .of = search__effort_class(plan),
-        .recall = search__promised_recall(s),
+        .kind = search__effort_kind(plan),
+        .hardness = outcome->hardness,
     };
     shard__offer_sample(s->shard, &answer);
 }
@@ -87,7 +90,7 @@ static enum shoal_err take_step(struct search *s, struct shard_hit *hits,
         TRY(search__conclude(&step, hits, why));
     }
     if (step.outcome.repeat == SEARCH_DONE) {
-        note_answer(&plan, hits, step.outcome.hits_len);
+        note_answer(&plan, hits, &step.outcome);
     }
     search__trace_step(&s->trace, &step);
     *outcome = step.outcome;
@@ -98,7 +101,7 @@ static enum shoal_err take_step(struct search *s, struct shard_hit *hits,
 static void start_over(struct search *s)
 {
     leave_scope(s);
-    s->aim = (struct search_aim){ .is_sample = s->aim.is_sample,
+    s->aim = (struct search_aim){ .purpose = s->aim.purpose,
                                   .is_eager = true,
                                   .lists_tenant_rows = s->aim.lists_tenant_rows };
     s->trace = (struct search_trace){ .out = s->trace.out };
@@ -124,6 +127,7 @@ static enum shoal_err take_steps(struct search *s, struct shard_hit *hits,
         case SEARCH_CODES_ARE_TOO_CLOSE:
         case SEARCH_VECTOR_IS_MISSING: s->aim.rescores_in_segments = true; break;
         case SEARCH_QUERY_IS_UNLIKE: s->aim.is_patient = true; break;
+        case SEARCH_QUERY_IS_HARD: s->aim.is_hard = true; break;
         case SEARCH_TOO_FEW_ACCEPTED:
             s->aim.sequel = outcome->sequel;
             s->aim.rescores_in_segments = false; /* It will have more candidates. */
@@ -147,11 +151,11 @@ static enum shoal_err take_steps(struct search *s, struct shard_hit *hits,
     }
 }
 
-static enum shoal_err search(struct shard *shard, const struct shard_query *q, bool is_sample,
-                             struct shard_hit *hits, size_t *n_out, struct shard_plan *report,
-                             struct errbuf *why)
+enum shoal_err shard__search(struct shard *shard, const struct shard_query *q,
+                             struct search_purpose purpose, struct shard_hit *hits, size_t *n_out,
+                             struct shard_plan *report, struct errbuf *why)
 {
-    struct search s = { .shard = shard, .q = q, .aim.is_sample = is_sample, .trace.out = report };
+    struct search s = { .shard = shard, .q = q, .aim.purpose = purpose, .trace.out = report };
     struct search_outcome outcome = { .hits_len = 0 };
     *report = (struct shard_plan){ .segments = 0 };
     const enum shoal_err rc = take_steps(&s, hits, &outcome, why);
@@ -165,12 +169,5 @@ static enum shoal_err search(struct shard *shard, const struct shard_query *q, b
 enum shoal_err shard_search(struct shard *s, const struct shard_query *q, struct shard_hit *hits,
                             size_t *n_out, struct shard_plan *plan, struct errbuf *why)
 {
-    return search(s, q, false, hits, n_out, plan, why);
-}
-
-enum shoal_err shard__search_sample(struct shard *s, const struct shard_query *q,
-                                    struct shard_hit *hits, size_t *n_out)
-{
-    struct shard_plan report;
-    return search(s, q, true, hits, n_out, &report, NULL);
+    return shard__search(s, q, (struct search_purpose){ .flow = 0 }, hits, n_out, plan, why);
 }

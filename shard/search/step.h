@@ -29,6 +29,8 @@ enum search_repeat {
     SEARCH_VECTOR_IS_MISSING,
     /* The hits show that the query is unlike the rows, so the recall curves say nothing of it. */
     SEARCH_QUERY_IS_UNLIKE,
+    /* The hits show that the query is harder than those which have earned its discount. */
+    SEARCH_QUERY_IS_HARD,
     /* A pass has accepted too few of its rows. */
     SEARCH_TOO_FEW_ACCEPTED,
     /* Likewise, and to go on would cost more than to test every row. */
@@ -44,6 +46,7 @@ struct search_outcome {
     /* With SEARCH_DONE; with SEARCH_WINNER_IS_GONE too, for the other winners. */
     size_t hits_len;
     bool has_more, is_cut;       /* as in struct shard_plan */
+    float hardness;              /* as search__judge_query finds it */
     struct search_sequel sequel; /* with SEARCH_TOO_FEW_ACCEPTED */
 };
 

@@ -59,6 +59,17 @@ static struct scale scale_of(const struct segment_contrast *c, const float *quer
     return (struct scale){ .scale = sqrtf((centre * centre) + c->spread) };
 }
 
+static float flatness_of(struct scale s, float score)
+{
+    const float flatness = (score - s.offset) / s.scale;
+    return isfinite(flatness) ? flatness : 0; /* A vector of zeros has none. */
+}
+
+float contrast_flatness(const struct segment_contrast *c, const float *query, float score)
+{
+    return flatness_of(scale_of(c, query), score);
+}
+
 float contrast_worst_usual(const struct segment_contrast *c, const float *query, size_t rank,
                            float tolerance)
 {
@@ -134,8 +145,7 @@ static enum shoal_err measure(struct segment_contrast *c, struct errbuf *why)
         float scores[CONTRAST_RANK];
         TRY(probe(c, q, scores, why));
         for (size_t rank = 0; rank < CONTRAST_RANK; rank++) {
-            const float own = (scores[rank] - s.offset) / s.scale;
-            flatness[rank][i] = isfinite(own) ? (double)own : 0; /* A vector of zeros has none. */
+            flatness[rank][i] = (double)flatness_of(s, scores[rank]);
         }
     }
     for (size_t rank = 0; rank < CONTRAST_RANK; rank++) {

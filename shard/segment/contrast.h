@@ -29,6 +29,8 @@ SHOAL_MUST_CHECK enum shoal_err contrast_of(const struct segment *s, uint32_t sp
  * tolerance of 0 one row in ten has a worse one, with -1 every second, and with 1 hardly any. */
 float contrast_worst_usual(const struct segment_contrast *c, const float *query, size_t rank,
                            float tolerance);
+/* Grows as a hit with this score stands out less from the other rows. Always a number. */
+float contrast_flatness(const struct segment_contrast *c, const float *query, float score);
 /* Finds the score at CONTRAST_RANK among all rows, by a cheap search. Errors as contrast_of. */
 SHOAL_MUST_CHECK enum shoal_err contrast_probe(const struct segment_contrast *c, const float *query,
                                                float *score, struct errbuf *why);

@@ -3,6 +3,7 @@
 #include "base/mem.h"
 #include "base/rand.h"
 #include "index/scan.h"
+#include "shard/segment/segment_file.h"
 
 #include <assert.h>
 #include <inttypes.h>
@@ -339,4 +340,18 @@ static float nprobe_on_curve(const uint16_t *found, float recall)
 float recall_nprobe_for(const struct recall_curve *c, uint32_t k, float recall)
 {
     return nprobe_on_curve(c->found[depth_for(k)], recall) * growth_for(INDEX_IVF_FLAT, k);
+}
+
+/* --- live recall ------------------------------------------------------------------------------ */
+
+uint32_t recall_first_sample(const struct segment *s)
+{
+    return atomic_load_explicit(&s->first_sample, memory_order_relaxed);
+}
+
+void recall_note_sample(struct segment *s, uint32_t number)
+{
+    if (recall_first_sample(s) == 0) {
+        atomic_store_explicit(&s->first_sample, number, memory_order_relaxed);
+    }
 }

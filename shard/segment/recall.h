@@ -47,4 +47,9 @@ uint32_t recall_effort_for(enum index_kind kind, const struct recall_curve *c, u
  * that of the last step. */
 float recall_nprobe_for(const struct recall_curve *c, uint32_t k, float recall);
 
+/* The number of the first sample of live recall that the segment has taken part in; 0: none. */
+uint32_t recall_first_sample(const struct segment *s);
+/* One thread at a time. */
+void recall_note_sample(struct segment *s, uint32_t number);
+
 #endif

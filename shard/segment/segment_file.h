@@ -98,6 +98,7 @@ struct segment {
     _Atomic uint64_t retired_inode;    /* of the file that is to be removed */
     atomic_bool spoilt;                /* a derived part is damaged */
     _Atomic uint64_t checked_ms;       /* segment_checked */
+    _Atomic uint32_t first_sample;     /* recall_first_sample */
     _Atomic(struct row_map *) row_map; /* NULL until segment_row_map is called */
 };
 

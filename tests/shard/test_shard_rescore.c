@@ -27,7 +27,7 @@ static void check_hits(struct world *w, uint32_t k)
         test_vector(&w->rand.source, w->config.schema.spaces[0].distance, WORLD_DIM, query);
         const struct shard_query q = { .vector = query, .k = k, .params = { .nprobe = ROWS } };
         struct stepper s;
-        stepper_open(&s, w->shard, &q, (struct search_aim){ .is_sample = false });
+        stepper_open(&s, w->shard, &q, (struct search_aim){ .is_eager = false });
         assert_true(s.plan.candidates_len > k);
         stepper_close(&s);
         assert_int_equal(shard_search(w->shard, &q, hits, &len, &plan, NULL), SHOAL_OK);
@@ -52,7 +52,7 @@ static enum search_repeat first_outcome(struct world *w, const struct shard_quer
 {
     struct shard_hit hits[K_MAX];
     struct stepper s;
-    stepper_open(&s, w->shard, q, (struct search_aim){ .is_sample = false });
+    stepper_open(&s, w->shard, q, (struct search_aim){ .is_eager = false });
     const enum search_repeat repeat = stepper_step(&s, hits).repeat;
     stepper_close(&s);
     return repeat;

@@ -1,7 +1,9 @@
 /* Sampling: the recall that is counted is that of the searches that were asked. */
+#include "tests/shard/test_search_support.h"
 #include "tests/shard/test_shard_world.h"
 
 #include "base/metrics.h"
+#include "shard/search/effort.h"
 #include "shard/segment/segment_file.h"
 #include "shard/shard_private.h"
 #include "shard/shard_view.h"
@@ -123,12 +125,23 @@ static void search_sampled(struct world *w, const struct shard_query *q, struct 
     recall_sampler_wait(&w->shard->sampler);
 }
 
-/* In thousandths, over so many rounds of the feedback. */
-static uint32_t recall_of(struct world *w, struct shard_query like, uint32_t rounds)
+static void search_unsampled(struct world *w, const struct shard_query *q, struct shard_hit *hits)
+{
+    struct shard_plan plan;
+    size_t n = 0;
+    recall_sampler_wait(&w->shard->sampler);
+    atomic_store(&w->shard->sampler.next_ns, UINT64_MAX);
+    assert_int_equal(shard_search(w->shard, q, hits, &n, &plan, NULL), SHOAL_OK);
+    assert_int_equal(n, q->k);
+}
+
+/* In thousandths, over so many times the samples of a mean. */
+static uint32_t recall_of(struct world *w, struct shard_query like, uint32_t rounds,
+                          typeof(search_sampled) *ask)
 {
     const uint32_t k = like.k;
     uint32_t met = 0;
-    for (uint32_t i = 0; i < rounds * EFFORT_ROUND_SAMPLES; i++) {
+    for (uint32_t i = 0; i < rounds * EFFORT_SAMPLES_MIN; i++) {
         float vector[WORLD_DIM];
         struct shard_hit hits[EFFORT_K_MAX];
         struct shard_hit truth[EFFORT_K_MAX];
@@ -136,14 +149,14 @@ static uint32_t recall_of(struct world *w, struct shard_query like, uint32_t rou
         test_clustered(&w->rand.source, DISTANCE_COSINE, WORLD_DIM, w->centers, WORLD_CENTERS,
                        vector);
         q.vector = vector;
-        search_sampled(w, &q, hits);
+        ask(w, &q, hits);
         q.params.exact = true;
-        search_sampled(w, &q, truth);
+        ask(w, &q, truth);
         for (uint32_t hit = 0; hit < k; hit++) {
             met += hits[hit].score >= truth[k - 1].score - 1e-6f;
         }
     }
-    return 1000 * met / (rounds * EFFORT_ROUND_SAMPLES * k);
+    return 1000 * met / (rounds * EFFORT_SAMPLES_MIN * k);
 }
 
 static void open_lists(struct world *w)
@@ -174,10 +187,85 @@ static void test_the_effort_follows_the_queries(void **state)
                                             { .k = EFFORT_K_MAX },
                                             { .k = K, .params.min_recall = 0.95f } };
     for (size_t i = 0; i < sizeof(searches) / sizeof(searches[0]); i++) {
-        assert_in_range(recall_of(w, searches[i], 1), 0, 930);
-        (void)recall_of(w, searches[i], 4);
-        assert_in_range(recall_of(w, searches[i], 15), 950, 980);
+        assert_in_range(recall_of(w, searches[i], 1, search_unsampled), 0, 930);
+        (void)recall_of(w, searches[i], 5, search_sampled);
+        assert_in_range(recall_of(w, searches[i], 15, search_sampled), 950, 980);
     }
+}
+
+/* As if the rows had been far harder to find. */
+static void belittle_curve(struct world *w)
+{
+    struct generation *g = shard__pin(w->shard);
+    struct recall_curve *c = &g->segments[0].segment->spaces[0].recall;
+    for (size_t depth = 0; depth < RECALL_DEPTHS; depth++) {
+        memmove(c->found[depth] + 5, c->found[depth], (RECALL_STEPS - 5) * sizeof(uint16_t));
+        memset(c->found[depth], 0, 5 * sizeof(uint16_t));
+    }
+    generation_unref(g);
+}
+
+static uint32_t nprobe_of(struct world *w, struct shard_query q, struct search_aim aim)
+{
+    struct stepper s;
+    q.vector = w->points[0].vector;
+    stepper_open(&s, w->shard, &q, aim);
+    const uint32_t nprobe = s.plan.reads[0].query.nprobe;
+    stepper_close(&s);
+    return nprobe;
+}
+
+/* Of so many queries near the clusters, with this much noise in each component. */
+static uint32_t count_repeated(struct world *w, uint32_t queries, float noise,
+                               enum search_repeat reason)
+{
+    uint32_t repeated = 0;
+    for (uint32_t i = 0; i < queries; i++) {
+        float vector[WORLD_DIM];
+        for (uint32_t j = 0; j < WORLD_DIM; j++) {
+            vector[j] = w->centers[(i % WORLD_CENTERS * WORLD_DIM) + j] +
+                        (noise * test_normal(&w->rand.source));
+        }
+        const struct shard_query q = { .vector = vector, .k = K };
+        struct shard_hit hits[K];
+        struct stepper s;
+        stepper_open(&s, w->shard, &q, (struct search_aim){ .is_hard = false });
+        repeated += stepper_step(&s, hits).repeat == reason;
+        stepper_close(&s);
+    }
+    return repeated;
+}
+
+static void test_the_effort_falls_only_for_what_was_measured(void **state)
+{
+    struct world *w = *state;
+    const struct shard_query plain = { .k = K };
+    const struct search_aim first = { .is_hard = false };
+    open_lists(w);
+    belittle_curve(w);
+    const uint32_t full = nprobe_of(w, plain, first);
+    assert_int_equal(count_repeated(w, 100, 0.8F, SEARCH_QUERY_IS_HARD), 0);
+    (void)recall_of(w, plain, 10, search_sampled);
+    assert_in_range(nprobe_of(w, plain, first), 1, full / 3);
+    assert_in_range(recall_of(w, plain, 15, search_unsampled), 950, 1000);
+    assert_in_range(count_repeated(w, 100, 0.4F, SEARCH_QUERY_IS_HARD), 0, 10);
+    assert_in_range(count_repeated(w, 100, 0.8F, SEARCH_QUERY_IS_HARD), 11, 100);
+
+    const struct shard_query filtered = {
+        .k = K, .filter = test_filter("{\"must_not\":{\"has_id\":[2]}}")
+    };
+    assert_int_equal(nprobe_of(w, plain, (struct search_aim){ .is_hard = true }), full);
+    assert_int_equal(nprobe_of(w, plain, (struct search_aim){ .purpose.flow = 1 }), full);
+    assert_int_equal(nprobe_of(w, (struct shard_query){ .k = K - 1 }, first), full);
+    assert_true(nprobe_of(w, filtered, first) >= full);
+
+    const struct search_aim no_discount = { .purpose.trial_factor = 1 };
+    world_upsert(w, 0, WORLD_POINTS, 2);
+    world_optimize(w);
+    assert_int_equal(world_info(w).segments, 1);
+    assert_int_equal(nprobe_of(w, plain, first), nprobe_of(w, plain, no_discount));
+    world_reopen(w);
+    assert_int_equal(nprobe_of(w, plain, first), nprobe_of(w, plain, no_discount));
 }
 
 static void test_other_searches_give_no_feedback(void **state)
@@ -197,11 +285,12 @@ static void test_other_searches_give_no_feedback(void **state)
         struct shard_hit hits[EFFORT_K_MAX + 1];
         struct shard_query q = others[i];
         q.vector = w->points[0].vector;
-        for (uint32_t sample = 0; sample < EFFORT_ROUND_SAMPLES; sample++) {
+        for (uint32_t sample = 0; sample < EFFORT_SAMPLES_MIN; sample++) {
             search_sampled(w, &q, hits);
         }
-        assert_int_equal(sampled(w), (i + 1) * EFFORT_ROUND_SAMPLES * K);
-        assert_true(shard__effort_factor(w->shard, q.space, EFFORT_DEFAULT, q.k) == 1);
+        assert_int_equal(sampled(w), (i + 1) * EFFORT_SAMPLES_MIN * K);
+        const struct effort_kind kind = { .k = q.k, .recall = EFFORT_RECALL_DEFAULT };
+        assert_true(effort_feedback_advise(&w->shard->feedback, &kind).factor == 1);
     }
 }
 
@@ -230,7 +319,7 @@ static void test_a_sample_counts_beside_writes(void **state)
                                              .len = K,
                                              .applied = g->applied,
                                              .gives_feedback = true,
-                                             .recall = EFFORT_RECALL_DEFAULT };
+                                             .kind = { .k = K, .recall = EFFORT_RECALL_DEFAULT } };
     shard__offer_sample(w->shard, &overtaken);
     recall_sampler_wait(&w->shard->sampler);
     assert_int_equal(sampled(w), K - 2);
@@ -274,6 +363,7 @@ int main(void)
         CASE(test_searches_are_measured_beside_a_scan),
         CASE(test_a_shard_with_a_share_is_measured_at_that_depth),
         CASE(test_the_effort_follows_the_queries),
+        CASE(test_the_effort_falls_only_for_what_was_measured),
         CASE(test_other_searches_give_no_feedback),
         CASE(test_a_sample_counts_beside_writes),
         CASE(test_closing_waits_for_what_is_kept),
