@@ -50,8 +50,10 @@ static inline bool visited_add(struct visited_rows *s, uint32_t row)
     const size_t at = row / VISITED_BITS;
     const uint64_t word_bit = UINT64_C(1) << (at % VISITED_BITS);
     const uint64_t row_bit = UINT64_C(1) << (row % VISITED_BITS);
-    const uint64_t word = (s->cleared[at / VISITED_BITS] & word_bit) != 0 ? s->words[at] : 0;
-    s->cleared[at / VISITED_BITS] |= word_bit;
+    const uint64_t cleared = s->cleared[at / VISITED_BITS];
+    /* No CPU could foresee a branch on whether the word was cleared. */
+    const uint64_t word = s->words[at] & -(cleared >> (at % VISITED_BITS) & 1);
+    s->cleared[at / VISITED_BITS] = cleared | word_bit;
     s->words[at] = word | row_bit;
     return (word & row_bit) == 0;
 }

@@ -15,6 +15,10 @@
 /* By how many errors a centroid may be nearer than its sketch says. In the pool it has two. */
 #define ERRORS_AWAY_RANKED 1.5f
 #define ERRORS_AWAY_POOLED 0.6f
+/* These two replace them if the search follows links, which lead to the rows of a list that it has
+ * overlooked. Half a million sentences are then searched a tenth faster at the same recall. */
+#define PLACES_PER_ROOT_LINKED 2.5f
+#define ERRORS_AWAY_LINKED 0.2f
 /* So many places at the top of the heap stand for the next lists. */
 #define NEXT_FEW 3
 /* The rank of a centroid that was compared, and of a place without one. */
@@ -119,17 +123,19 @@ static uint32_t worth_comparing(const struct list_order *o)
 }
 
 /* Moves the best of each place from the pool to the heap, if it was not there before. */
-static void compare_best(struct list_order *o)
+CLONED static void compare_best(struct list_order *o)
 {
     const struct codes *c = &o->ivf->centroids;
     uint32_t lists[PQ_BLOCK];
     float keys[PQ_BLOCK];
     size_t len = 0;
     const uint32_t most = worth_comparing(o);
+    uint32_t worth = 0;
     for (uint32_t i = 0; i < PQ_BLOCK; i++) {
-        if (o->best[i] >= most) {
-            continue;
-        }
+        worth |= (uint32_t)(o->best[i] < most) << i;
+    }
+    for (; worth != 0; worth &= worth - 1) {
+        const uint32_t i = (uint32_t)__builtin_ctz(worth);
         struct pool_block *block = &o->pool[o->best_blocks[i]];
         block->rough[i] = NONE;
         const uint32_t list = ivf_row_at(&block->group, block->first + i);
@@ -212,7 +218,7 @@ static void init_with_groups(struct list_order *o, const struct index_space *spa
 void list_order_init(struct list_order *o, const struct ivf *ivf, const struct index_space *space,
                      const struct sketch_lists_query *sketch, void *room)
 {
-    *o = (struct list_order){ .ivf = ivf, .least = NONE };
+    *o = (struct list_order){ .ivf = ivf, .places_per_root = PLACES_PER_ROOT, .least = NONE };
     if (ivf->groups != NULL) {
         init_with_groups(o, space, sketch, room);
         return;
@@ -224,13 +230,19 @@ void list_order_init(struct list_order *o, const struct ivf *ivf, const struct i
     list_ranking_init(&o->ranking, ivf, space, sketch == NULL ? NULL : &o->sketch, room);
 }
 
+void list_order_expect_links(struct list_order *o)
+{
+    o->places_per_root = PLACES_PER_ROOT_LINKED;
+    o->sketch.errors_away = ERRORS_AWAY_LINKED;
+}
+
 bool list_order_next(struct list_order *o, struct near *out)
 {
     if (o->ivf->groups == NULL) {
         return list_ranking_next(&o->ranking, out);
     }
     const size_t nth = o->given < GIVEN_MIN ? GIVEN_MIN : o->given + 1;
-    fill_pool(o, (size_t)(PLACES_PER_ROOT * sqrtf((float)nth * (float)o->ivf->lists)));
+    fill_pool(o, (size_t)(o->places_per_root * sqrtf((float)nth * (float)o->ivf->lists)));
     while (o->heap_len == 0 || o->least < rank_of(o->heap[0].key)) {
         if (o->least != NONE) {
             compare_best(o);

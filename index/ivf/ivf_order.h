@@ -35,6 +35,7 @@ struct list_order {
     struct pool_block *pool;
     uint32_t pool_len;
     uint32_t pool_max;
+    float places_per_root;
     size_t places; /* that were read into it */
     /* The least rough rank at each place of a block, the block that has it, and the least of all.
      */
@@ -53,6 +54,8 @@ size_t list_order_room_len(const struct ivf *ivf);
  * outlives the order. */
 void list_order_init(struct list_order *o, const struct ivf *ivf, const struct index_space *space,
                      const struct sketch_lists_query *sketch, void *room);
+/* Before the first list: the search will follow links, so groups may be read less thoroughly. */
+void list_order_expect_links(struct list_order *o);
 /* A near list that has not been given yet, whose number is its row; false after the last. */
 bool list_order_next(struct list_order *o, struct near *out);
 

@@ -331,6 +331,9 @@ static enum shoal_err probe_by_sketches(struct probing *p, struct errbuf *why)
         return rc;
     }
     list_order_init(&p->order, p->ivf, p->space, &sift.query, p->room);
+    if (p->linked_lists > 0) {
+        list_order_expect_links(&p->order);
+    }
     const bool is_done = sift_lists(p, &sift);
     if (!is_done) {
         rc = ivf_sweep(&sift, why);

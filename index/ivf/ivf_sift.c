@@ -16,7 +16,7 @@
 /* For so many the best of each two places of a block are enough to begin with. */
 #define FEW_HITS 12
 /* Sketches are fetched at least so far ahead of their use. */
-#define AHEAD_BYTES 2048
+#define AHEAD_BYTES 4096
 /* Of a stretch; a power of two. */
 #define STRETCH_BLOCKS 32u
 
