@@ -32,6 +32,13 @@ enum shoal_err work_end(struct work_meter *m, enum shoal_err rc, struct errbuf *
     return stopped != SHOAL_OK ? stopped : rc;
 }
 
+struct work_meter *work_exchange(struct work_meter *m)
+{
+    struct work_meter *former = current;
+    current = m;
+    return former;
+}
+
 static bool check(struct work_meter *m)
 {
     if (m->stopped == SHOAL_OK && m->steps_max != 0 && m->steps > m->steps_max) {

@@ -33,6 +33,9 @@ struct work_meter {
 void work_begin(struct work_meter *m);
 /* Adds the steps to the outer meter. Returns why the work was stopped, or else `rc`. */
 enum shoal_err work_end(struct work_meter *m, enum shoal_err rc, struct errbuf *why);
+/* For a thread that changes between tasks: replaces its innermost meter, and returns the former.
+ * NULL: none. */
+struct work_meter *work_exchange(struct work_meter *m);
 
 /* False: the work is stopped, now and for all later calls. */
 bool work_spend(uint64_t steps);

@@ -13,12 +13,14 @@
  *
  *     search SETTING       one pass over the queries on one thread
  *     floats SETTING       the same, not by the codes
+ *     batch SETTING        the same as the first, in batches of 16 that are interleaved
  *     threads N SETTING    N passes at once, a thread each
  *
  * Each is answered by one line: `pass recall= qps= cpu_qps= p50_us= ..`. The CPU's time is what a
  * pass would take on a machine that does nothing else. */
 #include "base/clock.h"
 #include "base/err.h"
+#include "base/interleave.h"
 #include "base/mem.h"
 #include "base/rand.h"
 #include "base/thread.h"
@@ -27,6 +29,7 @@
 #include "index/format.h"
 #include "index/index.h"
 #include "index/kernel/avx512.h"
+#include "index/lanes.h"
 #include "index/spill.h"
 
 #include <assert.h>
@@ -41,6 +44,7 @@
 #define SETTINGS_MAX 32
 #define COMMAND_MAX 256
 #define THREADS_MAX 64
+#define BATCH_LEN 16
 
 struct options {
     const char *base;
@@ -292,26 +296,52 @@ static void prepare_truth(struct bench *b, struct index_hit *hits)
     }
 }
 
+/* How the queries of a pass are asked. */
+enum pass_way { PASS_BY_DEFAULT, PASS_BY_FLOATS, PASS_IN_BATCHES };
+
+struct passing {
+    const struct bench *b;
+    uint32_t setting;
+    enum pass_way way;
+    size_t first; /* query of the batch */
+    uint64_t *ns;
+    struct index_hit *hits;
+    size_t found;
+};
+
+/* A search writes its hits after its last yield, so those of a batch can share the room. */
+static void ask(void *arg, size_t task)
+{
+    struct passing *p = arg;
+    const struct bench *b = p->b;
+    const size_t i = p->first + task;
+    struct index_query q = query_for(b, i);
+    q.ef = p->setting;
+    q.nprobe = p->setting;
+    q.ignore_codes = p->way == PASS_BY_FLOATS;
+    q.oversampling = b->opt.oversampling;
+    q.no_rescore = b->opt.no_rescore;
+    uint64_t start_ns = clock_mono_ns(clock_real());
+    size_t n = search(b, &q, p->hits);
+    p->ns[i] = clock_mono_ns(clock_real()) - start_ns;
+    for (size_t j = 0; j < n; j++) {
+        p->found += !distance_better(b->opt.config.distance, b->truth[i], p->hits[j].score);
+    }
+}
+
 /* One pass over all queries: fills ns (queries), returns how many true neighbours were found. */
-static size_t pass(const struct bench *b, uint32_t setting, bool floats, uint64_t *ns,
+static size_t pass(const struct bench *b, uint32_t setting, enum pass_way way, uint64_t *ns,
                    struct index_hit *hits)
 {
-    size_t found = 0;
-    for (size_t i = 0; i < b->queries; i++) {
-        struct index_query q = query_for(b, i);
-        q.ef = setting;
-        q.nprobe = setting;
-        q.ignore_codes = floats;
-        q.oversampling = b->opt.oversampling;
-        q.no_rescore = b->opt.no_rescore;
-        uint64_t start_ns = clock_mono_ns(clock_real());
-        size_t n = search(b, &q, hits);
-        ns[i] = clock_mono_ns(clock_real()) - start_ns;
-        for (size_t j = 0; j < n; j++) {
-            found += !distance_better(b->opt.config.distance, b->truth[i], hits[j].score);
-        }
+    struct passing p = { .b = b, .setting = setting, .way = way, .ns = ns, .hits = hits };
+    struct interleaved_tasks batch = { .lanes = way == PASS_IN_BATCHES ? INDEX_LANES : 1,
+                                       .run = ask,
+                                       .arg = &p };
+    for (; p.first < b->queries; p.first += batch.len) {
+        batch.len = b->queries - p.first < BATCH_LEN ? b->queries - p.first : BATCH_LEN;
+        interleave_run(&batch);
     }
-    return found;
+    return p.found;
 }
 
 static size_t truth_len(const struct bench *b)
@@ -333,7 +363,7 @@ struct best {
 static void take_pass(const struct bench *b, uint32_t setting, bool floats, uint64_t *ns,
                       struct index_hit *hits, struct best *best)
 {
-    size_t found = pass(b, setting, floats, ns, hits);
+    size_t found = pass(b, setting, floats ? PASS_BY_FLOATS : PASS_BY_DEFAULT, ns, hits);
     best->recall = (double)found / (double)truth_len(b);
     uint64_t total_ns = 0;
     for (size_t i = 0; i < b->queries; i++) {
@@ -391,18 +421,19 @@ struct passer {
     struct thread thread;
     const struct bench *bench;
     uint32_t setting;
-    bool floats;
+    enum pass_way way;
     uint64_t *ns; /* a query's time each */
     struct index_hit *hits;
     size_t found;
     uint64_t cpu_ns;
 };
 
-static void passer_init(struct passer *w, const struct bench *b, uint32_t setting, bool floats)
+static void passer_init(struct passer *w, const struct bench *b, uint32_t setting,
+                        enum pass_way way)
 {
     *w = (struct passer){ .bench = b,
                           .setting = setting,
-                          .floats = floats,
+                          .way = way,
                           .ns = mem_array(b->queries, sizeof(*w->ns)),
                           .hits = mem_array(b->opt.k, sizeof(*w->hits)) };
     if (w->ns == NULL || w->hits == NULL) {
@@ -414,7 +445,7 @@ static void passer_run(void *arg)
 {
     struct passer *w = arg;
     const uint64_t start_ns = clock_thread_cpu_ns();
-    w->found = pass(w->bench, w->setting, w->floats, w->ns, w->hits);
+    w->found = pass(w->bench, w->setting, w->way, w->ns, w->hits);
     w->cpu_ns = clock_thread_cpu_ns() - start_ns;
 }
 
@@ -434,12 +465,12 @@ static void print_pass(const struct bench *b, struct passer *passers, size_t len
                  times_percentile_us(ns, b->queries, 95), times_percentile_us(ns, b->queries, 99));
 }
 
-static void command_run(const struct bench *b, size_t threads, uint32_t setting, bool floats)
+static void command_run(const struct bench *b, size_t threads, uint32_t setting, enum pass_way way)
 {
     struct passer passers[THREADS_MAX];
     assert(threads >= 1);
     for (size_t i = 0; i < threads; i++) {
-        passer_init(&passers[i], b, setting, floats);
+        passer_init(&passers[i], b, setting, way);
     }
     const uint64_t start_ns = clock_mono_ns(clock_real());
     for (size_t i = 1; i < threads; i++) {
@@ -461,6 +492,14 @@ static void command_run(const struct bench *b, size_t threads, uint32_t setting,
     }
 }
 
+static enum pass_way way_of(const char *command)
+{
+    if (strcmp(command, "batch") == 0) {
+        return PASS_IN_BATCHES;
+    }
+    return strcmp(command, "floats") == 0 ? PASS_BY_FLOATS : PASS_BY_DEFAULT;
+}
+
 static void run_commands(const struct bench *b)
 {
     char line[COMMAND_MAX];
@@ -473,7 +512,7 @@ static void run_commands(const struct bench *b)
         if (threads == 0 || threads > THREADS_MAX) {
             die("threads", SHOAL_EINVAL, NULL);
         }
-        command_run(b, threads, (uint32_t)line_number(&rest), strcmp(what, "floats") == 0);
+        command_run(b, threads, (uint32_t)line_number(&rest), way_of(what));
         (void)fflush(stdout);
     }
 }

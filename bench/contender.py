@@ -22,6 +22,7 @@ class Contender:
         self.command = [str(word) for word in command]
         self.settings = settings
         self.grid = grid
+        self.verb = "search"  # the command of a pass
         self.passes = {}    # by setting: the first pass
         self.lines = []     # what was said before it was ready
         self.process = None
@@ -53,7 +54,7 @@ class Contender:
         return fields(line)
 
     def ask(self, setting: str) -> dict:
-        return self.command_pass(f"search {setting}")
+        return self.command_pass(f"{self.verb} {setting}")
 
     def first(self, setting: str) -> dict:
         if setting not in self.passes:

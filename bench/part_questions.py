@@ -3,7 +3,8 @@
 A server is asked without any setting: first while it knows only its stored rows, and again after
 its effort has followed the live recall for a while. It samples one half of the queries meanwhile,
 and is judged by the other. Then Shoal's default index and the peers take turns in process, as in
-part_search.py. With AVX-512, Shoal also searches with the kernels for AVX2; peers keep their best.
+part_search.py. Shoal searches one query after the other, and in batches of 16; graphs get all
+queries in one call. With AVX-512, Shoal also uses the kernels for AVX2; peers keep their best.
 """
 
 import random
@@ -30,7 +31,7 @@ from part_sizes import QUERIES_AT_ONCE, ROUNDING
 from server import Server
 
 TARGET = 0.95
-OURS, AVX2 = "shoal-defaults", "shoal-avx2"
+OURS, BATCH, AVX2 = "shoal-defaults", "shoal-batch", "shoal-avx2"
 PEERS = ("symqg", "glass", "ngt-qg", "faiss-hnsw", "faiss-ivfpqfs")
 # A server samples one search a second at most, so more would teach it nothing.
 SEARCHES_A_SECOND = 20
@@ -103,12 +104,19 @@ def measure_defaults(bench: Any, data: Data, judged: dict[int, Data], live: np.n
         report_defaults(bench, server, judged, "settled")
 
 
-def start_avx2(search: Search, ours: Contender, k: int) -> None:
+def start_variants(search: Search, ours: Contender, k: int) -> None:
+    """Further processes that search the same index."""
     chosen = ours.line("chosen")
-    if chosen and "avx512bw" in Path("/proc/cpuinfo").read_text():
-        search.contenders.append(search.index(
-            AVX2, "--kind", chosen["kind"], "--codec", "auto", "--no-avx512", "--k", k,
-            settings=ours.settings, stored=f"{search.stored}-defaults").start())
+    if not chosen:
+        return
+    variants: list[tuple[str, str, list[str]]] = [(BATCH, "batch", [])]
+    if "avx512bw" in Path("/proc/cpuinfo").read_text():
+        variants.append((AVX2, "search", ["--no-avx512"]))
+    for name, verb, options in variants:
+        c = search.index(name, "--kind", chosen["kind"], "--codec", "auto", "--k", k, *options,
+                         settings=ours.settings, stored=f"{search.stored}-defaults")
+        c.verb = verb
+        search.contenders.append(c.start())
 
 
 def start(search: Search, k: int) -> None:
@@ -127,7 +135,7 @@ def start(search: Search, k: int) -> None:
             continue
         search.say_start(c)
         if c.name == OURS:
-            start_avx2(search, c, k)
+            start_variants(search, c, k)
 
 
 def measure_speed(bench: Any, data: Data, k: int) -> None:
@@ -147,10 +155,11 @@ def measure_speed(bench: Any, data: Data, k: int) -> None:
             continue
         speeds[c.name] = [c.at(TARGET, settings, passes, "cpu_qps") for passes in rounds[c.name]]
         qps = spread(speeds[c.name])["median"]
-        to_it = {ours: ratios(speeds[ours], speeds[c.name]) for ours in (OURS, AVX2)
+        to_it = {ours: ratios(speeds[ours], speeds[c.name]) for ours in (OURS, BATCH, AVX2)
                  if ours in speeds and c.name in PEERS}
         bench.keep("questions", set=data.name, rows=data.rows, k=k, engine=c.name, cpu_qps=qps,
-                   settings=settings, shoal_to_it=to_it.get(OURS), avx2_to_it=to_it.get(AVX2))
+                   settings=settings, shoal_to_it=to_it.get(OURS), batch_to_it=to_it.get(BATCH),
+                   avx2_to_it=to_it.get(AVX2))
         at = " to ".join(f"{s} ({c.first(s)['recall']:.3f})" for s in settings)
         say(f"  {c.name:15} {qps:7.0f} at {at}"
             + "".join(f"; {ours} {ratio_text(ratio)}" for ours, ratio in to_it.items()))

@@ -1,8 +1,10 @@
 #include "index/space.h"
 
+#include "base/interleave.h"
 #include "base/mem.h"
 #include "base/page_faults.h"
 #include "index/filter.h"
+#include "index/kernel/row_prefetch.h"
 #include "index/progress.h"
 
 #include <assert.h>
@@ -14,8 +16,7 @@
 /* Several queries are compared with so many rows at once, which stay in the processor's cache. */
 #define TOGETHER_ROWS FILTER_BATCH_MIN
 
-#define CACHE_LINE 64
-#define PREFETCH_BYTES_MAX 2048
+#define LIST_PREFETCH_BYTES 2048
 
 /* A scan of rows on the disk asks for so many at once. */
 #define STRETCH_ROWS 4096
@@ -92,9 +93,21 @@ void space_prefetch(const struct index_space *s, size_t begin, size_t end)
         return; /* long enough for the hardware to see the stream */
     }
     const struct slice bytes = bytes_of(s, begin, end);
-    for (size_t at = 0; at < bytes.len && at < PREFETCH_BYTES_MAX; at += CACHE_LINE) {
+    for (size_t at = 0; at < bytes.len && at < LIST_PREFETCH_BYTES; at += CACHE_LINE) {
         __builtin_prefetch(bytes.data + at);
     }
+}
+
+void space_await(const struct index_space *s, const uint32_t *ids, size_t ids_len)
+{
+    if (!interleave_is_on() || ids_len == 0) {
+        return;
+    }
+    for (size_t i = 0; i < ids_len; i++) {
+        const struct slice row = bytes_of(s, ids[i], ids[i] + 1);
+        run_prefetch(row.data, MIN(row.len, PREFETCH_BYTES_MAX));
+    }
+    interleave_yield();
 }
 
 /* As space_scan_range, with a kernel that leaves out at once what is not among the best. */

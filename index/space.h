@@ -65,6 +65,9 @@ static inline void space_gather(const struct index_space *s, const uint32_t *ids
 /* Prefetches the first bytes that a scan of the rows begin..end-1 will read. */
 void space_prefetch(const struct index_space *s, size_t begin, size_t end);
 
+/* In a batch, asks for these rows and lets another search run while they come (lanes.h). */
+void space_await(const struct index_space *s, const uint32_t *ids, size_t ids_len);
+
 /* If what is compared of these rows is on the disk, asks for all of it together. */
 void space_read_ahead(const struct index_space *s, const uint32_t *ids, size_t ids_len);
 

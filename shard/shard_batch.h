@@ -1,5 +1,7 @@
 /* Batch: several requests that one thread answers from one shard together.
  *
+ * Its searches take turns where an index would wait for memory (index/lanes.h).
+ *
  * Threads: any. */
 #ifndef SHOAL_SHARD_SHARD_BATCH_H
 #define SHOAL_SHARD_SHARD_BATCH_H

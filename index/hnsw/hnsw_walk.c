@@ -453,6 +453,9 @@ INLINE enum shoal_err best_first(struct walk *k, enum walk_graph graph, enum wal
         const size_t n = graph == GRAPH_OPENED
                              ? sift_by_sketches(k, unseen, frontier_bound(k, frontier))
                              : unseen;
+        if (graph == GRAPH_OPENED) {
+            space_await(k->space, k->w->rows, n);
+        }
         space_gather(k->space, k->w->rows, n, k->w->keys);
         TRY(frontier_keep(k, graph, frontier, n, unseen, why));
     }

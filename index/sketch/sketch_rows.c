@@ -1,5 +1,6 @@
 #include "index/sketch/sketch_rows.h"
 
+#include "base/interleave.h"
 #include "base/mem.h"
 #include "index/index_ops.h"
 #include "index/kernel/row_prefetch.h"
@@ -179,6 +180,7 @@ static void estimate(const struct sketch_rows_query *q, float offset, const uint
             __builtin_prefetch(row + at);
         }
     }
+    interleave_yield();
     q->kernel(q, offset, rows, len, keys);
 }
 
