@@ -1,6 +1,6 @@
 /* Requests of all kinds: room for the answer, and the call that makes it. */
 #include "shard/hiding.h"
-#include "shard/search/search.h"
+#include "shard/search_purpose.h"
 #include "shard/shard.h"
 #include "shard/shard_erase.h"
 #include "shard/shard_fill.h"

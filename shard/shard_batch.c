@@ -4,14 +4,14 @@
 #include "index/lanes.h"
 #include "shard/hiding.h"
 
-struct batch {
+struct shard_batch {
     struct shard *shard;
     const struct shard_job *jobs;
 };
 
 static void answer_job(void *arg, size_t i)
 {
-    const struct batch *b = arg;
+    const struct shard_batch *b = arg;
     const struct shard_job *job = &b->jobs[i];
     job->answer->rc = shard_answer(b->shard, job->request, job->arena, job->answer);
 }
@@ -19,7 +19,7 @@ static void answer_job(void *arg, size_t i)
 /* Another job has said meanwhile whether the thread hides points. */
 static void resume_job(void *arg, size_t i)
 {
-    const struct batch *b = arg;
+    const struct shard_batch *b = arg;
     hiding_set(!b->jobs[i].request->sees_hidden);
 }
 
@@ -36,7 +36,7 @@ static bool are_searches(const struct shard_job *jobs, size_t len)
 
 void shard_answer_all(struct shard *s, const struct shard_job *jobs, size_t len)
 {
-    struct batch b = { .shard = s, .jobs = jobs };
+    struct shard_batch b = { .shard = s, .jobs = jobs };
     interleave_run(&(struct interleaved_tasks){ .len = len,
                                                 .lanes = are_searches(jobs, len) ? INDEX_LANES : 1,
                                                 .run = answer_job,

@@ -1,6 +1,6 @@
 /* What the recall sampler (recall_sampler.h) asks of its shard. */
 #include "base/log.h"
-#include "shard/search/search.h"
+#include "shard/search_purpose.h"
 #include "shard/segment/recall.h"
 #include "shard/shard_private.h"
 #include "shard/shard_view.h"

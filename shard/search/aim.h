@@ -6,6 +6,8 @@
 #ifndef SHOAL_SHARD_SEARCH_AIM_H
 #define SHOAL_SHARD_SEARCH_AIM_H
 
+#include "shard/search_purpose.h"
+
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -25,16 +27,6 @@ struct search_sequel {
     uint32_t groups_enough; /* as in struct search_groups, after that step */
     uint64_t groups_held;   /* likewise */
     struct search_yardstick yardstick;
-};
-
-/* What the caller says beside the query. */
-struct search_purpose {
-    uint64_t flow; /* who asks (base/flows.h) */
-    /* It is the scan of the recall sampler, for which codes suffice if vectors are on the disk. */
-    bool is_sample;
-    /* Above 0: it is a trial of the sampler, with this factor on its effort or on its patience. */
-    float trial_factor;
-    bool tries_patience;
 };
 
 struct search_aim {

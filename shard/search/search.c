@@ -8,8 +8,6 @@
  *
  * Most searches take one step. The loop ends, since each reason either sets a flag of the aim that
  * rules it out, deepens a pass towards SEARCH_K_MAX, or counts against TRIES_MAX. */
-#include "shard/search/search.h"
-
 #include "shard/recall_sampler.h"
 #include "shard/search/effort.h"
 #include "shard/search/pass.h"
