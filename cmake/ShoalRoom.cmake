@@ -12,7 +12,7 @@ function(shoal_optimise target temperature)
             (target STREQUAL "shoal_slm" OR NOT EXISTS "${SHOAL_OUTPUT_DIR}/core/bin/shoald"))
         target_compile_options(${target} PRIVATE -O0 -g0 -w)
     endif()
-    # A precompiled header differs from checkout to checkout, so ccache would serve none of its users.
+    # A precompiled header differs in each checkout, so ccache would serve none of its users.
     if(CMAKE_C_COMPILER_LAUNCHER)
         return()
     endif()
