@@ -186,6 +186,9 @@ enum shoal_err bundler_call(struct bundler *b, struct transport_peer *peer, stru
         return SHOAL_ENOMEM;
     }
     TRY(ARRAY_RESERVE(NULL, bundle->calls, bundle->len, &bundle->cap, 1));
+    if (bundle->len == 0) { /* Mostly a second call follows. A failure stays in the buffer. */
+        (void)buf_reserve(&bundle->message, 2 * (RECORD_ALIGN + message.len + RECORD_ALIGN));
+    }
     const size_t number = bundle->len++;
     bundle->calls[number] = (struct bundled_call){ .reply.transport = &of_parts,
                                                    .bundle = bundle,

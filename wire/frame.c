@@ -26,6 +26,9 @@ enum {
     AT_RAW_LEN = 28
 };
 
+/* Most frames fit into so much, which their buffers would reach in four steps. */
+#define FIRST_BYTES 512u
+
 static size_t padded(size_t head_len)
 {
     return (head_len + HEAD_ALIGN - 1) / HEAD_ALIGN * HEAD_ALIGN;
@@ -42,6 +45,9 @@ void frame__begin(struct frame_builder *b, struct buf *out, const struct frame *
     bytes_put_le32(header + AT_TIMEOUT, f->timeout_ms);
     bytes_put_le64(header + AT_TRACE, f->trace_id);
     *b = (struct frame_builder){ .out = out, .start = out->len };
+    if (out->cap == 0 && out->max >= FIRST_BYTES) {
+        (void)buf_reserve(out, FIRST_BYTES);
+    }
     (void)buf_append(out, header, sizeof(header));
 }
 
