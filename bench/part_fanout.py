@@ -4,7 +4,7 @@ one process.
 The searches come over HTTP to one gateway, for ten hits without payloads. The time is the CPU time
 of all processes without their builders, which scan for live recall. A sleep is a thread that waits,
 and a switch is one that leaves its core although it could go on. System calls are counted by
-`perf`, in a turn of their own, where it may do that. What the processes use when nobody asks is
+`perf`, in turns of their own, where it may do that. What the processes use when nobody asks is
 subtracted from all of these. `ms` is the median time of a request by the clock. With --earlier,
 that build takes turns with this one.
 """
@@ -148,11 +148,12 @@ class Fanout:
         return np.append(each, lines[0]["p50_us"] / 1e3)
 
     def system_calls(self, nodes: list[Server], load: Load) -> float | None:
+        """Returns the median of three turns."""
         idle = system_calls_during(nodes, ["sleep", str(SECONDS)])
-        busy = system_calls_during(nodes, self.command(nodes, load))
-        if idle is None or busy is None:
-            return None
-        return (busy[0] - idle[0]) / (load.batch * int(fields(busy[1])["asked"]))
+        turns = [system_calls_during(nodes, self.command(nodes, load)) for _ in range(3)]
+        counts = [(busy[0] - idle[0]) / (load.batch * int(fields(busy[1])["asked"]))
+                  for busy in turns if idle is not None and busy is not None]
+        return statistics.median(counts) if counts else None
 
     def hits(self, nodes: list[Server], load: Load) -> list[set[int]]:
         run_lines([*self.command(nodes, load), "--answers", self.work / "answers"])
