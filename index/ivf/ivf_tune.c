@@ -16,9 +16,9 @@
 /* A walk looks at some 220 rows, and spares half of the sketches. So it cannot pay unless these
  * cost as much as so many rows. */
 #define WALKED_ROWS 450
-/* A walk fetches many codes side by side, so each takes this share of the time of one that a sketch
- * has let pass. */
-#define WALKED_COST_SHARE 0.4
+/* Lists with groups lie beyond the caches. A walk fetches many of their codes side by side, so each
+ * takes this share of the time of one that a sketch has let pass. */
+#define WALKED_COST_SHARE_GROUPED 0.4
 /* Links are left out if the index and its codes would exceed this share of the floats. */
 #define FLOATS_SHARE_MAX (1.0 / 3)
 
@@ -31,7 +31,7 @@ uint32_t ivf__first_bits(uint32_t dim)
 
 static double cost_of(const struct ivf_outcome *o)
 {
-    return o->sketches_cost + o->codes_cost + WALKED_COST_SHARE * o->links_cost;
+    return o->sketches_cost + o->codes_cost + o->links_cost;
 }
 
 /* *out is the outcome with the bits that the source has in the end. */
@@ -98,6 +98,7 @@ static enum shoal_err choose_links(const struct ivf_trial *t, const struct ivf_o
     struct ivf_outcome with;
     const double recall = fmin(without->recall, RECALL);
     TRY(ivf_trial_run(t, recall, &with, why));
+    with.links_cost *= t->a->ivf->groups != NULL ? WALKED_COST_SHARE_GROUPED : 1;
     *gain = with.recall >= recall ? gain_of(without, with) : 0;
     return ivf__write_gain(*gain, built, why);
 }
