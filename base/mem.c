@@ -6,6 +6,7 @@
 #include "base/old_glibc.h"
 
 #include <malloc.h>
+#include <stdalign.h>
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
@@ -43,7 +44,7 @@ void *mem_alloc(size_t size)
     if (size == 0 || !may_alloc(size)) {
         return NULL;
     }
-    void *block = size < MEM_CACHE_BLOCK_MIN ? NULL : mem_cache_take(size);
+    void *block = size < MEM_CACHE_BLOCK_MIN ? NULL : mem_cache_take(size, alignof(max_align_t));
     block = block != NULL ? block : malloc(size);
     if (block != NULL) {
         count(1);
@@ -97,7 +98,7 @@ void *mem_realloc(void *block, size_t size)
         return size >= old_size / 2 && old_size <= MEM_CACHE_BYTES_MAX ? block
                                                                        : realloc(block, size);
     }
-    void *larger = mem_cache_take(size);
+    void *larger = mem_cache_take(size, alignof(max_align_t));
     if (larger == NULL) {
         return realloc(block, size);
     }
@@ -112,7 +113,9 @@ void *mem_aligned(size_t size)
     if (size == 0 || !size_add(size, CACHE_LINE - 1, &rounded) || !may_alloc(size)) {
         return NULL;
     }
-    void *block = aligned_alloc(CACHE_LINE, rounded & ~(size_t)(CACHE_LINE - 1));
+    rounded &= ~(size_t)(CACHE_LINE - 1);
+    void *block = mem_cache_take(rounded, CACHE_LINE);
+    block = block != NULL ? block : aligned_alloc(CACHE_LINE, rounded);
     if (block != NULL) {
         count(1);
     }

@@ -3,6 +3,7 @@
 #include <malloc.h>
 #include <pthread.h>
 #include <stdatomic.h>
+#include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -63,7 +64,7 @@ void mem_cache_enable(void (*on_first)(void))
     }
 }
 
-void *mem_cache_take(size_t size)
+void *mem_cache_take(size_t size, size_t alignment)
 {
     if (size < MEM_CACHE_BLOCK_MIN ||
         atomic_load_explicit(&announce, memory_order_relaxed) == NULL) {
@@ -73,6 +74,7 @@ void *mem_cache_take(size_t size)
     size_t best = spares_len;
     for (size_t i = 0; i < spares_len; i++) {
         if (spares[i].bytes >= size && spares[i].bytes / 2 <= size &&
+            (uintptr_t)spares[i].block % alignment == 0 &&
             (best == spares_len || spares[i].bytes <= spares[best].bytes)) {
             best = i;
         }

@@ -20,10 +20,10 @@ void mem_cache_enable(void (*on_first)(void));
 /* Frees the blocks that were there at the last call. Returns whether others are left. */
 bool mem_cache_age(void);
 
-/* --- for base/mem.c --------------------------------------------------------------------------- */
+/* --- for base/mem.c and deps/raft/src/allocator.rs -------------------------------------------- */
 
 /* Returns a block of malloc with `size` to twice as many bytes, or NULL. */
-void *mem_cache_take(size_t size);
+void *mem_cache_take(size_t size, size_t alignment);
 /* Returns false if the caller must free the block. */
 bool mem_cache_keep(void *block);
 

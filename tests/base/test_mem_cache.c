@@ -42,8 +42,14 @@ static void test_a_block_serves_a_request_of_about_its_size(void **state)
     void *block = mem_alloc(LARGE);
     const uintptr_t address = (uintptr_t)block;
     mem_free(block);
-    assert_null(mem_cache_take(2 * LARGE));
-    assert_null(mem_cache_take(LARGE / 3));
+    assert_null(mem_cache_take(2 * LARGE, 1));
+    assert_null(mem_cache_take(LARGE / 3, 1));
+    void *aligned = mem_aligned(LARGE);
+    assert_int_equal((uintptr_t)aligned % 64, 0);
+    assert_true((uintptr_t)aligned != address || address % 64 == 0);
+    if ((uintptr_t)aligned == address) {
+        mem_free(TAKE(aligned));
+    }
 
     char *grown = mem_strdup("kept");
     grown = mem_realloc(grown, LARGE * 2 / 3);
@@ -52,6 +58,7 @@ static void test_a_block_serves_a_request_of_about_its_size(void **state)
     assert_int_equal((uintptr_t)grown, address);
     assert_string_equal(grown, "kept");
     mem_free(grown);
+    mem_free(aligned);
 }
 
 static void test_blocks_are_bounded_and_age(void **state)
@@ -68,7 +75,7 @@ static void test_blocks_are_bounded_and_age(void **state)
     }
     assert_int_equal(announced, 1);
     size_t len = 0;
-    while ((blocks[len] = mem_cache_take(bytes)) != NULL) {
+    while ((blocks[len] = mem_cache_take(bytes, 1)) != NULL) {
         len++;
     }
     assert_in_range(len, 4, 5);
@@ -77,7 +84,7 @@ static void test_blocks_are_bounded_and_age(void **state)
     }
     assert_true(mem_cache_age());
     assert_false(mem_cache_age());
-    assert_null(mem_cache_take(bytes));
+    assert_null(mem_cache_take(bytes, 1));
 }
 
 int main(void)

@@ -6,6 +6,7 @@
 //! (screen.rs). It also notes who answers (answers.rs) and lets an idle group stop its ticks
 //! (quiesce.rs). A panic aborts the process.
 
+mod allocator;
 mod answers;
 mod exports;
 mod members;
