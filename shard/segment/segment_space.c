@@ -177,10 +177,18 @@ static enum shoal_err build_by_tenant(struct space_build *s, const float *block,
     return tenant_graphs_build(&graphs, &s->tenants, &s->tenants_len, why);
 }
 
+/* A flat index without codes is only a header. A load is sealed and merged as such segments. */
+static bool needs_vectors(const struct space_build *s)
+{
+    const struct index_config *c = &s->space->index;
+    return is_by_tenant(s) || c->kind != INDEX_FLAT ||
+           index_codec_resolve(c->codec, c->kind, c->distance, c->dim) != INDEX_CODEC_NONE;
+}
+
 static enum shoal_err build_index(struct space_build *s, struct errbuf *why)
 {
-    struct float_block block;
-    TRY(gather(s, segment__space_items(s->space), &block, why));
+    struct float_block block = { .floats = NULL };
+    TRY(needs_vectors(s) ? gather(s, segment__space_items(s->space), &block, why) : SHOAL_OK);
     const enum shoal_err rc = is_by_tenant(s)
                                   ? build_by_tenant(s, block.floats, why)
                                   : build_common(s, &s->space->index, block.floats, why);
