@@ -7,6 +7,7 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
+import pyarrow.parquet
 import pytest
 from shoald import Shoald, until
 from test_document_writes import tenant
@@ -136,6 +137,19 @@ def test_an_option_changes_the_distance(server: Shoald, tmp_path: Path) -> None:
     copy(server, tmp_path / "x.parquet", "--distance", "Dot", "--shards", "2")
     params = settings(server, "b")[0]["params"]
     assert (params["vectors"]["distance"], params["shard_number"]) == ("Dot", 2)
+
+
+def test_a_renamed_column_keeps_its_distance(server: Shoald, tmp_path: Path) -> None:
+    path = tmp_path / "x.parquet"
+    server.ok("PUT", "/collections/a", PLAIN)
+    put(server, "a", [{"id": 1, "vector": [3, 4]}])
+    shoal(server, "export", "a", path)
+    metadata = {"shoal_export": pyarrow.parquet.read_metadata(path).metadata[b"shoal_export"]}
+    table = pyarrow.parquet.read_table(path).rename_columns({"vector": "v"})
+    pyarrow.parquet.write_table(table.replace_schema_metadata(metadata), path)
+    assert "lost the column vector" in shoal(server, "import", "b", path, code=1)[1]
+    shoal(server, "--vector", "v", "import", "b", path)
+    assert points(server, "b") == points(server, "a")
 
 
 @pytest.mark.parametrize("ending", FORMATS)

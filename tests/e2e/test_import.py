@@ -95,6 +95,7 @@ FORMS: dict[str, Any] = {
     "columns.json": json.dumps({**columns(ROWS), "included": ["all"]}),
     "frame.json": json.dumps({k: dict(enumerate(v)) for k, v in columns(ROWS).items()}),
     "commas.csv": CSV,
+    "padded.csv": CSV.replace(",", ", "),
     "packed.csv.gz": gzip.compress(CSV.encode("utf-8-sig")),
     "printed.csv": 'id;embedding;text\na#0;"[0.5 0.25\n 1. ]";Fähre\na#1;[1.5 -2. 0.125];Kai\n',
     "sql.tsv": "id\tembedding\ttext\na#0\t{0.5,0.25,1}\tFähre\na#1\t{1.5,-2,0.125}\tKai\n",
@@ -236,7 +237,7 @@ def test_neighbouring_columns_make_a_vector(c: Importer) -> None:
         "x.csv", ",zip,0,1,2,ok,price\n0,01067,0.5,0.25,1,True,\n1,10115,1.5,-2,0.125,false,2.5\n"
     )
     assert "FIRST..LAST" in c.refuse(path)
-    c.run("--vector", "0..2", path)
+    assert "zip is text, since line 2 has" in c.run("--vector", "0..2", path)
     assert c.column("vector") == [A, B]
     assert c.column("payload") == [
         {"column_1": 0, "zip": "01067", "ok": True},
@@ -405,6 +406,8 @@ REFUSED: dict[str, tuple[Any, str]] = {
     "ragged.jsonl": (lines([{"v": A}, {"v": [0.5]}]), "differ in kind or length"),
     "shortened.csv": ("id,v\n1,[0.1 0.2 ... 0.9]\n", "shortened"),
     "headless.csv": (f'1,"{A}"\n', "must name the columns"),
+    "titled.csv": ("Our chunks\n" + CSV, "remove any title"),
+    "quoted.jsonl": (lines([{"v": ["0.5", "1.5"]}]), "v (it is no list of numbers"),
     "twice.csv": (f'a,a,v\n1,2,"{A}"\n', "two columns are named a"),
     "lists.json": (json.dumps({"train": ROWS, "test": ROWS}), "jq -c '.train[]'"),
     "cut.jsonl.gz": (gzip.compress(lines(ROWS).encode())[:-20], "cut short"),

@@ -104,6 +104,32 @@ static struct slice name_only_vector(const struct chooser *c, const struct surve
     return column->first.vector.kind == SHOAL_SPARSE ? path : SLICE_LIT("");
 }
 
+/* Appends the path at which an export has this vector. */
+static enum shoal_err print_exported_path(const struct described_vector *v, struct buf *out)
+{
+    return v->column.len > 0
+               ? buf_append_slice(out, v->column)
+               : buf_printf(out, TRANSFER_VECTOR "%s%s", v->name.len > 0 ? "." : "", v->name.data);
+}
+
+/* A vector of an export keeps its settings also if the user names its column. */
+static enum shoal_err inherit_settings(const struct export_description *file, struct slice path,
+                                       struct described_vector *v)
+{
+    for (size_t i = 0; file != NULL && i < file->vectors_len; i++) {
+        SCOPED(buf_release) struct buf exported = buf_make(LIST_BYTES_MAX);
+        const struct described_vector *own = &file->vectors[i];
+        TRY(print_exported_path(own, &exported));
+        if (own->kind == v->kind &&
+            (file->vectors_len == 1 || slice_equal(buf_slice(&exported), path))) {
+            v->distance = own->distance;
+            v->datatype = own->datatype;
+            v->others = own->others;
+        }
+    }
+    return SHOAL_OK;
+}
+
 static enum shoal_err add_column(struct chooser *c, const struct survey_column *column,
                                  struct slice name)
 {
@@ -132,6 +158,7 @@ static enum shoal_err add_column(struct chooser *c, const struct survey_column *
         v.kind = known->kind;
         v.dim = known->dim;
     }
+    TRY(inherit_settings(c->request->file, path, &v));
     return add_vector(c, column->source, v);
 }
 
@@ -153,13 +180,14 @@ static enum shoal_err choose_exported(struct chooser *c)
     for (const struct described_vector *v = file->vectors; v < file->vectors + file->vectors_len;
          v++) {
         SCOPED(buf_release) struct buf path = buf_make(LIST_BYTES_MAX);
-        if (v->column.len > 0) {
-            (void)buf_append_slice(&path, v->column);
-        } else {
-            (void)buf_printf(&path, TRANSFER_VECTOR "%s%s", v->name.len > 0 ? "." : "",
-                             v->name.data);
+        TRY(print_exported_path(v, &path));
+        /* Programs that change a table keep its metadata. */
+        if (v->column.len > 0 && survey_find(c->request->survey, v->column) == NULL) {
+            return err_set(
+                c->why, SHOAL_EINVAL,
+                "it has lost the column %.*s since its export; name the vectors by --vector",
+                SLICE_ARGS(v->column));
         }
-        TRY(path.failed);
         TRY(add_vector(c, (struct cell_source){ .path = buf_slice(&path) }, *v));
     }
     return SHOAL_OK;

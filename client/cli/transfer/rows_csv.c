@@ -18,6 +18,8 @@
 struct csv_column {
     struct slice name;
     bool has_no_number, has_no_truth; /* Some cell is none. */
+    bool has_number;
+    uint32_t text_line; /* of the first cell that is no number */
 };
 
 struct csv_rows {
@@ -25,6 +27,7 @@ struct csv_rows {
     struct csv csv;
     struct csv_column *columns;
     size_t columns_len;
+    bool has_padding; /* A blank follows each separator. */
     struct arena names;
     struct buf text;
 };
@@ -119,7 +122,8 @@ static enum shoal_err next_row(struct row_reader *base, struct errbuf *why)
         } else if (!column->has_no_truth) {
             json_put_bool(&w, line_is(cell, "true"));
         } else {
-            json_put_string(&w, r->csv.cells[i]);
+            const struct slice whole = r->csv.cells[i];
+            json_put_string(&w, line_from(whole, r->has_padding && slice_begins(whole, " ")));
         }
     }
     json_end_object(&w);
@@ -132,9 +136,16 @@ static enum shoal_err begin(struct csv_rows *r, struct slice text, struct errbuf
 {
     csv_close(&r->csv);
     TRY(csv_open(&r->csv, text));
-    (void)csv_find_form(&r->csv);
+    const size_t usual = csv_find_form(&r->csv);
     const enum shoal_err rc = next_record(&r->csv);
-    return rc == SHOAL_ENOTFOUND ? err_set(why, SHOAL_EPARSE, "the file is empty") : rc;
+    TRY(rc == SHOAL_ENOTFOUND ? err_set(why, SHOAL_EPARSE, "the file is empty") : rc);
+    return r->csv.cells_len >= usual
+               ? SHOAL_OK
+               : err_set(
+                     why, SHOAL_EPARSE,
+                     "its first line must name the columns, but has %zu cells where most have %zu; "
+                     "remove any title, and quote cells that have the separator",
+                     r->csv.cells_len, usual);
 }
 
 /* A column without a name gets one by its place. */
@@ -144,6 +155,7 @@ static enum shoal_err take_names(struct csv_rows *r, struct errbuf *why)
     r->columns_len = count_filled(&r->csv);
     TRY_ALLOC(r->columns = arena_array(&r->names, r->columns_len, sizeof(*r->columns)));
     TRY(hash_map_init(&known, &r->names, r->columns_len));
+    r->has_padding = r->columns_len > 1 && slice_begins(r->csv.cells[1], " ");
     for (size_t i = 0; i < r->columns_len; i++) {
         SCOPED(buf_release) struct buf text = buf_make(NAMES_BYTES_MAX);
         const struct slice cell = line_trim(r->csv.cells[i]);
@@ -174,12 +186,31 @@ static enum shoal_err find_types(struct csv_rows *r)
             struct csv_column *column = &r->columns[i];
             const struct slice cell = line_trim(r->csv.cells[i]);
             if (cell.len > 0) {
-                column->has_no_number = column->has_no_number || !is_number(cell);
+                const bool is_text = !is_number(cell);
+                column->text_line = is_text && !column->has_no_number ? r->csv.line
+                                                                      : column->text_line;
+                column->has_no_number |= is_text;
+                column->has_number |= !is_text;
                 column->has_no_truth |= !line_is(cell, "true") && !line_is(cell, "false");
             }
         }
     }
     return rc == SHOAL_ENOTFOUND ? SHOAL_OK : rc;
+}
+
+/* A filter by a range would miss the numbers of such a column. */
+static void note_mixed_columns(struct csv_rows *r)
+{
+    char text[ROWS_NOTE_MAX];
+    size_t len = 0;
+    for (const struct csv_column *c = r->columns; c < r->columns + r->columns_len; c++) {
+        if (c->has_number && c->has_no_number) {
+            (void)snprintf(text, sizeof(text),
+                           "%s%.*s is text, since line %" PRIu32 " has no plain number there",
+                           len > 0 ? "; " : "", SLICE_ARGS(c->name), c->text_line);
+            len = slice_put(r->base.note, ROWS_NOTE_MAX, len, slice_from_str(text));
+        }
+    }
 }
 
 static void release(struct row_reader *base)
@@ -207,5 +238,6 @@ enum shoal_err rows_open_csv(const struct rows_source *source, struct row_reader
     TRY(begin(r, text, why));
     TRY(take_names(r, why));
     TRY(find_types(r));
+    note_mixed_columns(r);
     return begin(r, text, why);
 }

@@ -85,7 +85,7 @@ static enum shoal_err count_vector(struct surveyor *s, struct survey_column *c, 
     return SHOAL_OK;
 }
 
-/* Its first thing behind any brackets is a number. */
+/* Its first thing behind any brackets is a number. One in quotes is refused with that cause. */
 static bool looks_like_vector(struct json_value v)
 {
     struct json_iter it = json_iter(v);
@@ -98,7 +98,9 @@ static bool looks_like_vector(struct json_value v)
                 slice_begins(inner, "\"" CELL_INDICES "\""));
     }
     if (json_kind(v) == JSON_ARRAY && json_next(&it, NULL, &v)) {
-        return json_f64(v, &x) || (json_kind(v) == JSON_ARRAY && looks_like_vector(v));
+        return json_f64(v, &x) || (json_kind(v) == JSON_ARRAY && looks_like_vector(v)) ||
+               (json_string(v, &text) && slice_contains(text, ".") &&
+                line_has_only(text, "0123456789.-e"));
     }
     return cell_is_sparse(v);
 }
