@@ -4,6 +4,7 @@
 #include "base/mem.h"
 #include "base/work.h"
 
+#include <assert.h>
 #include <math.h>
 #include <stdlib.h>
 #include <string.h>
@@ -16,6 +17,10 @@
 #define SEARCH_ROWS 24U
 /* So few allowed rows of a block are all taken for candidates. */
 #define ALLOWED_FEW 256U
+/* With more candidates, their bitmap is intersected with that of a group. */
+#define CANDIDATES_MANY 1024U
+/* The best candidates are scored in full once there are so many for each hit. */
+#define CANDIDATES_FOR_A_HIT 64U
 /* So many rows are admitted at once. */
 #define ADMITTED_ROWS 256U
 
@@ -111,11 +116,17 @@ static void prune(struct bm25_ranking *r, float rest)
     r->len = kept;
 }
 
+/* The k-th best row has at least this score. */
+static void raise_floor_under(struct bm25_ranking *r, float score)
+{
+    const float floor = score * (1 - ROUNDING * (float)(r->q->len + 1));
+    r->floor = floor > r->floor ? floor : r->floor;
+}
+
 static void raise_floor_to(struct bm25_ranking *r, const struct topk *best)
 {
     if (best->len == best->k) {
-        const float floor = best->hits[0].score * (1 - ROUNDING * (float)(r->q->len + 1));
-        r->floor = floor > r->floor ? floor : r->floor;
+        raise_floor_under(r, best->hits[0].score);
     }
 }
 
@@ -151,7 +162,15 @@ static uint32_t find_in_group(struct bm25_ranking *r, const struct rows_block *g
     const uint16_t *rows = group->data;
     uint16_t *found = r->found;
     uint32_t len = 0;
-    if (group->dense) {
+    if (group->dense && r->len > CANDIDATES_MANY) {
+        const uint64_t *words = group->data;
+        for (uint32_t i = 0; i < ROWS_WORDS; i++) {
+            for (uint64_t both = words[i] & r->is_candidate[i]; both != 0; both &= both - 1) {
+                found[len++] = (uint16_t)(i * 64 + (uint32_t)__builtin_ctzll(both));
+            }
+        }
+        *steps = ROWS_WORDS + len;
+    } else if (group->dense) {
         const uint64_t *words = group->data;
         *steps = r->len;
         for (uint32_t i = 0; i < *steps; i++) {
@@ -195,6 +214,40 @@ static void add_term(struct bm25_ranking *r, float weight, struct word_entry ent
         steps += add_group(r, weight, &g);
     }
     (void)work_spend(steps); /* rank_segment looks at the meter. */
+}
+
+static float score_in_full(const struct bm25_ranking *r, const struct bm25_candidate *c)
+{
+    float sum = 0;
+    for (size_t i = 0; i < r->q->len; i++) {
+        struct word_entry entry = r->match.entries[i];
+        for (struct word_group g; word_entry_next(&entry, &g);) {
+            if (g.rows.dense ? rows_bit(g.rows.data, c->row)
+                             : is_listed(g.rows.data, g.rows.len, c->row)) {
+                sum += bm25_score(r->q, r->terms[i].weight, g.times, c->norm);
+                break;
+            }
+        }
+    }
+    return sum;
+}
+
+/* The sums of a long query lack most of its words at first, and so give a low floor. The whole
+ * scores of the best candidates give one that is near the last. */
+static void raise_floor_in_full(struct bm25_ranking *r)
+{
+    struct topk best;
+    float least = INFINITY;
+    topk_init(&best, DISTANCE_DOT, r->room, r->top->k);
+    for (uint32_t i = 0; i < r->len; i++) {
+        topk_push(&best, i, r->candidates[i].sum);
+    }
+    assert(best.len == best.k);
+    for (size_t i = 0; i < best.len; i++) {
+        least = fminf(least, score_in_full(r, &r->candidates[best.hits[i].row]));
+    }
+    raise_floor_under(r, least);
+    (void)work_spend(r->len + best.len * r->steps_len);
 }
 
 /* --- new candidates --------------------------------------------------------------------------- */
@@ -384,9 +437,14 @@ static bool find_candidates(struct bm25_ranking *r)
         return false;
     }
     order_steps(r);
+    size_t in_full_at = (size_t)CANDIDATES_FOR_A_HIT * r->top->k;
     for (size_t i = 0; i < r->steps_len; i++) {
         const struct bm25_step *step = &r->steps[i];
         const bool is_long = step->group.rows.len > r->len;
+        if (r->len >= in_full_at) {
+            raise_floor_in_full(r);
+            in_full_at = (size_t)2 * r->len;
+        }
         if (is_long && i > 0) { /* This costs less than the group, and may spare it. */
             raise_floor(r);
             prune(r, step[-1].rest);

@@ -6,7 +6,8 @@
  * Each word segment is ranked in the manner of MaxScore (Turtle and Flood, 1995). A step takes the
  * rows that have one word equally often, and the step that can add most comes first. A row becomes
  * a candidate only if the remaining steps could lift it among the best so far, and stays one only
- * as long. So common words are mostly looked up for a few candidates.
+ * as long. So common words are mostly looked up for a few candidates. When the candidates become
+ * many, the best of them are scored in full, which shuts most of the others out early.
  *
  * The last candidates are summed again in the order of the query, which makes scores and ties
  * exactly those of scoring every row.
