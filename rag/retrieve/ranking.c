@@ -30,6 +30,8 @@
 /* A search that has not asked for the reranker waits so long for it. A late call is lost, so this
  * leaves room for a slow machine. */
 #define READ_MS 10000
+/* The last contender is so rarely the one that answers that a context may do without it. */
+#define ROOM_ENOUGH (READ_MAX - 1)
 /* Below this, the estimate of the first passage's relevance is too often wrong to stand alone. */
 #define ESTIMATE_MIN 0.5F
 /* So many candidates are taken apart to find a heading or a definition. */
@@ -211,10 +213,12 @@ static size_t count_contenders(const struct ranking *r, size_t least)
     return len;
 }
 
-/* Tells whether the caller takes all of the first `len` candidates, whichever their order is. */
-static bool has_room(const struct ranking *r, size_t len)
+/* Tells whether the caller takes the contenders, whichever their order is. */
+static bool has_room(const struct ranking *r)
 {
     const struct passages_budget *budget = &r->query->budget;
+    const size_t contenders = count_contenders(r, READ_MIN);
+    const size_t len = contenders < ROOM_ENOUGH ? contenders : ROOM_ENOUGH;
     uint64_t tokens = 0;
     for (size_t i = 0; i < len; i++) {
         tokens += budget->tokens_of(&r->list[i].passage);
@@ -235,7 +239,7 @@ static bool needs_reranker(const struct ranking *r)
         return true;
     }
     return q->budget.tokens > 0
-               ? !has_room(r, count_contenders(r, READ_MIN))
+               ? !has_room(r)
                : count_contenders(r, 1) > 1 || r->list[0].passage.relevance < ESTIMATE_MIN;
 }
 

@@ -3,10 +3,10 @@
  *
  * The sum of their signals (signals.h), the conversation's topic and the question's literals orders
  * them. A reranker then reads the first ones, and its score is added. By default it is skipped if
- * the first passage of a list is beyond doubt, or if a budget has room for all that it would read.
- * Passages with a quote stand before all others. Copies of a text stand behind all others, so that
- * they crowd none out.
- * With recency.h, newer passages then pass older ones, among those that were read and the others.
+ * the first passage of a list is beyond doubt, or if a budget has room for those that it would
+ * read. Passages with a quote stand before all others. Copies of a text stand behind all others, so
+ * that they crowd none out. With recency.h, newer passages then pass older ones, among those that
+ * were read and the others.
  *
  * Threads: any; blocks. */
 #ifndef SHOAL_RAG_RETRIEVE_RANKING_H
