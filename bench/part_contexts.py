@@ -1,8 +1,8 @@
 """A default context: its CPU time, and how often it has the fact. The embedder is the fast one.
 
 It stands beside the same request with `"rerank": true`, or beside the default of the build that
---earlier names. The CPU time is that of the server and its model worker. Each question is asked of
-both in turn. A source is one of retrieval_sets.py.
+--earlier names. The CPU time is that of the server and its model worker. They take turns, source by
+source. A source is one of retrieval_sets.py.
 """
 
 import contextlib
@@ -16,6 +16,7 @@ from typing import Any
 from common import say
 from embedders import total_cpu_s
 from part_answers import ROLES
+from part_words import wait_idle
 from ranking import store
 from retrieval_sets import Json, Query, load
 
@@ -66,11 +67,11 @@ def run(bench: Any) -> None:
             else Contender("reranked", ours.server, {"rerank": True})
         )
         for name, judged in zip(names, sets, strict=True):
-            for contender in ours, other:  # The models are loaded.
-                contender.context(name, judged.queries[0].text, rerank=True)
-            for query in judged.queries[: args.queries or None]:
-                ours.ask(name, query)
-                other.ask(name, query)
+            for contender in ours, other:
+                contender.context(name, judged.queries[0].text, rerank=True)  # loads the models
+                wait_idle(contender.server)
+                for query in judged.queries[: args.queries or None]:
+                    contender.ask(name, query)
     for one in ours, other:
         cpu_ms, facts = 1000 * fmean(one.seconds), sum(one.facts)
         bench.keep("contexts", contender=one.name, cpu_ms=cpu_ms, facts=facts, of=len(one.facts))
