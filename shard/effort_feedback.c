@@ -58,7 +58,6 @@ static float between(float below, float above, float level)
     return below + ((above - below) * (level - floorf(level)));
 }
 
-/* Misses fall ever more slowly, so a straight line between two levels errs towards more effort. */
 static float factor_at(float level)
 {
     return between(effort_level_factor((unsigned)level),
@@ -242,14 +241,16 @@ static bool has_a_mean(const struct effort_history *h)
     return h->len >= EFFORT_SAMPLES_MIN && neighbours >= NEIGHBOURS_MIN;
 }
 
-/* The level is enough unless this is above 0. */
-static float misses_beyond_aim(const struct effort_history *h, unsigned level)
+/* As a multiple of those that are aimed at. The level is enough up to 1. */
+static float misses_of(const struct effort_history *h, unsigned level)
 {
-    float sum = 0;
+    float missed = 0;
+    float allowed = 0;
     for (size_t i = 0; i < h->len; i++) {
-        sum += excess_of(&h->samples[i], level) + ((1 - MISSES_AIMED) * h->samples[i].allowed);
+        missed += (float)h->samples[i].missed[level] / (float)h->samples[i].neighbours;
+        allowed += h->samples[i].allowed;
     }
-    return sum;
+    return missed / (MISSES_AIMED * allowed);
 }
 
 /* The logarithm of what the sample multiplies the capital by. */
@@ -286,16 +287,18 @@ static float usual_hardness(const struct effort_history *h)
 
 /* --- decisions -------------------------------------------------------------------------------- */
 
+/* Misses fall ever more slowly. Their root is nearly straight between two levels, and still errs
+ * towards more effort. */
 static float level_needed(const struct effort_history *h)
 {
-    float below = misses_beyond_aim(h, EFFORT_LEVEL_PLAIN);
-    if (below <= 0) {
+    float below = sqrtf(misses_of(h, EFFORT_LEVEL_PLAIN));
+    if (below <= 1) {
         return EFFORT_LEVEL_PLAIN;
     }
     for (unsigned level = EFFORT_LEVEL_PLAIN; level + 1 < EFFORT_LEVELS; level++) {
-        const float above = misses_beyond_aim(h, level + 1);
-        if (above <= 0) {
-            return (float)level + (below / (below - above));
+        const float above = sqrtf(misses_of(h, level + 1));
+        if (above <= 1) {
+            return (float)level + ((below - 1) / (below - above));
         }
         below = above;
     }
@@ -320,7 +323,7 @@ static void choose_discounts(struct effort_control *c, uint64_t now_ns)
     struct effort_history *h = c->history;
     uint32_t since = h->level == EFFORT_LEVEL_PLAIN ? UINT32_MAX : 0;
     for (unsigned level = EFFORT_LEVEL_PLAIN; level-- > 0;) {
-        const bool is_tested = since > 0 && misses_beyond_aim(h, level) <= 0;
+        const bool is_tested = since > 0 && misses_of(h, level) <= 1;
         const uint32_t own = is_tested ? proven_since(h, level) : 0;
         since = own < since ? own : since;
         c->proven_since[level] = since;
