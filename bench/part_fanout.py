@@ -32,7 +32,7 @@ from server import Server
 NODES = 8
 REPLICAS = 2
 QUERIES = 512
-SECONDS = 0.5
+SECONDS = 1
 IDLE_S = 3
 #: `perf` fails if a thread ends while it attaches.
 PERF_TRIES = 5
@@ -45,7 +45,7 @@ class Load:
     batch: int  # searches in a request
 
 
-LOADS = (Load(1, 1), Load(32, 1), Load(1, 16), Load(8, 16))
+LOADS = (Load(1, 1), Load(32, 1), Load(1, 16))
 
 
 def usage(nodes: list[Server]) -> dict[str, np.ndarray | None]:
