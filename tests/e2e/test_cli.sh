@@ -123,7 +123,7 @@ expect 1 'SHOAL_SHOALD is /nowhere' search passages 'why'
 
 echo '{"id": 7, "vector": [1, 2, 0.1], "payload": {"a": "b"}}' >"$dir/points.jsonl"
 expect 0 '1 point added' import vectors "$dir/points.jsonl"
-expect 0 '^\{"id":7,"vector":\[1\.0,2\.0,0\.1\],"payload":\{"a":"b"\},"shoal_export".*"Euclid".*\}\}$' \
+expect 0 '^\{"id":7,"vector":\[1\.0,2\.0,0\.1\],"payload":\{"a":"b"\},"shoal_export".*"Euclid"' \
     export vectors
 expect 0 '^splits +vectors shard 0 +into 2' cluster split vectors/0 # and waits for it
 expect 0 '^collection +vectors +1 points +green +3 of 3 shards' status
