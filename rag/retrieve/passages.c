@@ -194,6 +194,22 @@ enum shoal_err passage_set_parts(struct passage *p, struct arena *arena)
     return SHOAL_OK;
 }
 
+/* A reply tells of an unconfirmed table by the parts, so a passage with one always needs them. */
+static enum shoal_err set_parts_if_unconfirmed(struct passage *p, struct arena *arena)
+{
+    SCOPED(arena_release) struct arena scratch = arena_make(PARTS_SCRATCH_BYTES_MAX);
+    struct passage head = *p;
+    struct document d;
+    head.text.len = utf8_cut(p->text, PARTS_TEXT_BYTES_MAX);
+    TRY(passage_blocks(&head, &scratch, &d));
+    for (const struct block *b = d.blocks; b < d.blocks + d.blocks_len; b++) {
+        if (block_is_unconfirmed(&d, b)) {
+            return passage_set_parts(p, arena);
+        }
+    }
+    return SHOAL_OK;
+}
+
 static enum shoal_err embed(struct gateway *g, const struct collection *c,
                             const struct query_context *ctx, struct slice text, uint32_t want_dim,
                             const float **vector, bool *truncated, struct errbuf *why)
@@ -546,8 +562,10 @@ enum shoal_err passages_find(struct gateway *g, const struct collection *c,
         return err_set(why, SHOAL_EVALIDATION, "the text to look for is empty");
     }
     enum shoal_err rc = find(g, c, ctx, q, out, why);
-    for (size_t i = 0; rc == SHOAL_OK && !q->skips_parts && i < out->len; i++) {
-        rc = passage_set_parts(&out->list[i], ctx->arena);
+    /* A context makes the parts of its own passages. */
+    for (size_t i = 0; rc == SHOAL_OK && q->budget.tokens == 0 && i < out->len; i++) {
+        rc = q->skips_parts ? set_parts_if_unconfirmed(&out->list[i], ctx->arena)
+                            : passage_set_parts(&out->list[i], ctx->arena);
     }
     return rc != SHOAL_OK || q->defers_metadata
                ? rc

@@ -175,6 +175,7 @@ def test_every_front_tells_of_an_unconfirmed_table_and_shows_its_layout(s, serve
         assert re.search(r"Mill Bakery {40,}\d\d\.25", text)
     passage = json.loads(s.tool("search", text="Mill Bakery"))["passages"][0]
     assert passage["unconfirmed"] and "Payee: Mill Bakery" in passage["text"]
+    assert s.post("search", text="Mill Bakery", rerank=False)["passages"][0]["unconfirmed"]
 
 
 @pytest.mark.parametrize("grid", [True, False])
