@@ -10,13 +10,14 @@ import json
 import uuid
 from collections.abc import Callable, Iterator
 from pathlib import Path
+from subprocess import PIPE, Popen
 from typing import Any
 
 import numpy
 import pyarrow
 import pyarrow.parquet
 import pytest
-from shoald import Shoald
+from shoald import BIN, Shoald
 from test_transfer import shoal
 
 type Point = dict[str, Any]
@@ -71,7 +72,8 @@ def server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Shoald]:
 
 
 @pytest.fixture
-def c(server: Shoald, tmp_path: Path) -> Importer:
+def c(server: Shoald, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Importer:
+    monkeypatch.setenv("XDG_DATA_HOME", str(tmp_path / "home"))
     server.call("DELETE", "/collections/c")
     return Importer(server, tmp_path)
 
@@ -278,6 +280,27 @@ def test_matrices_are_numbered_on(c: Importer) -> None:
     assert "0 points added, 2 replaced" in c.run("--first-id", 0, both)
     assert c.column("id") == [0, 1, 2, 1000, 1001, 1002, 1003]
     assert c.column("vector") == [A, B, B, A, B, A, B]
+
+
+def test_matrices_at_once_take_turns(c: Importer) -> None:
+    url = "shoal://" + c.server.nng.removeprefix("tcp://")
+
+    def start(*words: Any) -> Popen[bytes]:
+        command = [BIN / "shoal", "--url", url, "--distance", "Dot", "import", "c", *words]
+        return Popen(command, stdin=PIPE, stderr=PIPE, pipesize=4096)
+
+    matrix = saved(lambda file: numpy.save(file, numpy.array([A] * 4000)))
+    with start("--format", "npy") as first:
+        assert first.stdin
+        first.stdin.write(matrix[:-4])
+        first.stdin.flush()  # The pipe holds less, so the import has begun to read.
+        with start(c.write("b.npy", numpy.array([B, B]))) as second:
+            assert second.stderr
+            said = second.stderr.readline()
+            first.communicate(matrix[-4:])
+            assert b"waiting for another import" in said
+            assert b"the numbers begin at 4000" in second.communicate()[1]
+    assert c.column("vector") == [A] * 4000 + [B, B]
 
 
 def test_repeated_ids_are_refused_or_counted(c: Importer) -> None:

@@ -15,9 +15,11 @@
 #include "client/cli/core/terminal.h"
 #include "client/cli/transfer/held_documents.h"
 #include "client/cli/transfer/import_files.h"
+#include "client/cli/transfer/numbering_lock.h"
 #include "client/cli/transfer/target.h"
 
 #include <inttypes.h>
+#include <unistd.h>
 
 #define SCRATCH_BYTES_MAX (1u << 30)
 #define PLAN_BYTES_MAX (1u << 20)
@@ -27,7 +29,9 @@
 
 struct import {
     const struct cli *cli;
-    struct target target; /* Its arena also has the files and their mappings. */
+    struct arena listing; /* has the files */
+    int numbering_lock;   /* -1: none */
+    struct target target; /* Its arena also has the mappings. */
     struct mapping_wishes wishes;
     struct import_files files;
     struct input ids;
@@ -357,11 +361,25 @@ static void print_how_to_go_on(const struct import *in)
     }
 }
 
+static bool takes_free_numbers(const struct import *in)
+{
+    const struct config *options = in->cli->options;
+    bool has_matrix = false;
+    for (size_t i = 0; i < in->files.len; i++) {
+        has_matrix |= transfer_is_matrix(in->files.list[i].format);
+    }
+    return has_matrix && !config_is_set(options, "first-id") &&
+           config_string(options, "ids") == NULL && !config_bool(options, "dry-run");
+}
+
 static int run(struct import *in)
 {
     struct errbuf why = { 0 };
+    CLI_TRY(cli_report(import_files_list(in->cli, &in->listing, &in->files, &why), &why));
+    /* The import that has the lock may create the collection, so this comes first. */
+    in->numbering_lock = takes_free_numbers(in) ? numbering_lock_take(in->cli) : -1;
+    progress_begin(&in->progress, in->cli->clock);
     CLI_TRY(cli_report(target_open(&in->target, in->cli, &why), &why));
-    CLI_TRY(cli_report(import_files_list(in->cli, &in->target.arena, &in->files, &why), &why));
     for (size_t i = 0; i < in->files.len; i++) {
         CLI_TRY(in->files.list[i].format == TRANSFER_UNKNOWN ? refuse_format(in, &in->files.list[i])
                                                              : CLI_OK);
@@ -391,11 +409,12 @@ static int run(struct import *in)
 static int run_import(struct cli *cli)
 {
     struct import in = { .cli = cli,
+                         .listing = arena_make(SCRATCH_BYTES_MAX),
+                         .numbering_lock = -1,
                          .skip = config_u64(cli->options, "skip"),
                          .maker = { .scratch = arena_make(SCRATCH_BYTES_MAX),
                                     .payload = buf_make(TRANSFER_LINE_MAX) } };
     shoal_read_latest(cli->db, true); /* The counts must see what was written just before. */
-    progress_begin(&in.progress, cli->clock);
     batch_init(&in.batch, cli, &in.target.description);
     const int code = run(&in);
     for (size_t i = 0; i < in.files.len; i++) {
@@ -407,6 +426,10 @@ static int run_import(struct cli *cli)
     buf_release(&in.maker.payload);
     arena_release(&in.maker.scratch);
     target_release(&in.target);
+    arena_release(&in.listing);
+    if (in.numbering_lock >= 0) {
+        (void)close(in.numbering_lock);
+    }
     return code;
 }
 
