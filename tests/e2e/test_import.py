@@ -314,6 +314,19 @@ def test_repeated_ids_are_refused_or_counted(c: Importer) -> None:
     assert "3 points added" in c.run("--id", "", path)
 
 
+@pytest.mark.parametrize("files", [1, 2])
+def test_an_id_that_repeats_late_stops_the_import(c: Importer, files: int) -> None:
+    early = lines([{"id": i, "vector": A} for i in range(1200)])
+    late = lines([{"id": "7", "vector": B}])
+    texts = [early + late] if files == 1 else [early, late]
+    paths = [c.write(f"{i}.jsonl", text) for i, text in enumerate(texts)]
+    said = c.run(*paths, code=1)
+    assert "an earlier row has the same id" in said and "--skip 1200 " in said
+    assert "1200 points added, 0 replaced" in said and c.column("vector") == [A] * 1200
+    assert "0 points added, 1201 replaced" in c.run("--id", "id", *paths)
+    assert c.column("vector")[7] == B
+
+
 def test_skip_counts_through_all_files(c: Importer) -> None:
     first = c.write("a.jsonl", lines([{"id": i, "vector": A} for i in range(3)]))
     second = c.write("b.csv", f'id,vector\n3,"{A}"\n4,"{A}",more\n5,"{A}"\n')

@@ -16,6 +16,7 @@
 #include "client/cli/transfer/held_documents.h"
 #include "client/cli/transfer/import_files.h"
 #include "client/cli/transfer/numbering_lock.h"
+#include "client/cli/transfer/seen_ids.h"
 #include "client/cli/transfer/target.h"
 
 #include <inttypes.h>
@@ -42,6 +43,7 @@ struct import {
     bool has_description; /* Some file has. */
 
     struct point_maker maker;
+    struct seen_ids seen;
     struct point_batch batch;
     struct held_documents held;
     struct progress progress;
@@ -225,6 +227,18 @@ static enum shoal_err check_description(struct import *in, const struct row_read
                : SHOAL_OK;
 }
 
+static enum shoal_err check_id(struct import *in, const struct mapping *m,
+                               const struct row_point *p, struct errbuf *why)
+{
+    const enum shoal_err rc = m->needs_distinct_ids ? seen_ids_add(&in->seen, p) : SHOAL_OK;
+    return rc != SHOAL_EEXISTS
+               ? rc
+               : err_set(
+                     why, SHOAL_EVALIDATION,
+                     "an earlier row has the same %s, and would be replaced. " MAPPING_ID_ADVICE,
+                     m->id.data, m->id.data);
+}
+
 /* Sets *is_point unless the row only describes an export. */
 static enum shoal_err make_point(struct import *in, const struct import_file *file,
                                  const struct row_reader *rows, struct row_point *p, bool *is_point,
@@ -232,8 +246,12 @@ static enum shoal_err make_point(struct import *in, const struct import_file *fi
 {
     TRY(in->is_first_row ? SHOAL_OK : check_description(in, rows, why));
     *is_point = !survey_is_bare_description(rows);
-    TRY(*is_point ? mapping_make_point(&file->mapping, rows, &in->maker, p, why) : SHOAL_OK);
-    return *is_point ? target_admit(&in->target, p, why) : SHOAL_OK;
+    if (!*is_point) {
+        return SHOAL_OK;
+    }
+    TRY(mapping_make_point(&file->mapping, rows, &in->maker, p, why));
+    TRY(target_admit(&in->target, p, why));
+    return check_id(in, &file->mapping, p, why);
 }
 
 /* Stores all that came before the wrong row. */
@@ -423,6 +441,7 @@ static int run_import(struct cli *cli)
     input_close(&in.ids);
     held_documents_release(&in.held);
     batch_release(&in.batch);
+    seen_ids_release(&in.seen);
     buf_release(&in.maker.payload);
     arena_release(&in.maker.scratch);
     target_release(&in.target);

@@ -391,6 +391,8 @@ enum shoal_err mapping_choose(const struct mapping_request *request, struct aren
                                                                            : request->file;
     *out = (struct mapping){ .id = slice_make("", survey->id.len),
                              .counts_rows = request->is_matrix,
+                             .needs_distinct_ids = survey->id.len > 0 && request->file == NULL &&
+                                                   request->wishes->survey.id == NULL,
                              .takes_shard_key = sharded != NULL && sharded->has_shard_keys };
     if (survey->id.len > 0) {
         TRY_ALLOC(out->id.data = arena_strndup(arena, survey->id.data, survey->id.len));
@@ -398,8 +400,8 @@ enum shoal_err mapping_choose(const struct mapping_request *request, struct aren
     TRY(choose_vectors(&c));
     if (survey->repeats_ids && request->wishes->survey.id == NULL) {
         return err_set(why, SHOAL_EINVAL,
-                       "several rows have the same %s, and would replace each other. --id '' keeps "
-                       "all rows, --id %s the last of each, and --id COLUMN takes another column",
+                       "several rows have the same %s, and would replace "
+                       "each other. " MAPPING_ID_ADVICE,
                        out->id.data, out->id.data);
     }
     return choose_json_columns(&c);

@@ -11,6 +11,9 @@
 
 /* A column whose name the object in `payload` has too is stored with this before its name. */
 #define MAPPING_RENAMED "row_"
+/* What to do about ids that repeat. It takes the name of their column. */
+#define MAPPING_ID_ADVICE \
+    "--id '' keeps all rows, --id %s the last of each, and --id COLUMN takes another column"
 
 /* What the options say. */
 struct mapping_wishes {
@@ -31,8 +34,9 @@ struct mapped_vector {
 };
 
 struct mapping {
-    struct slice id;  /* its path; empty: the rows have none */
-    bool counts_rows; /* Without ids, they get numbers. */
+    struct slice id;         /* its path; empty: the rows have none */
+    bool counts_rows;        /* Without ids, they get numbers. */
+    bool needs_distinct_ids; /* Neither the user nor an export vouches for their column. */
     struct mapped_vector *vectors;
     size_t vectors_len;
     bool takes_named_vectors;   /* An object in the column `vector` has vectors by their names. */
