@@ -191,6 +191,19 @@ def test_rows_under_keys_keep_them(c: Importer) -> None:
     assert (c.column("id"), c.column("vector")) == ([2, 4], [B, A])
 
 
+@pytest.mark.parametrize("is_bare", [True, False])
+def test_vectors_under_keys_keep_them(c: Importer, is_bare: bool) -> None:
+    vectors = {"cat": A, "dog": B}
+    whole = vectors if is_bare else {"v": vectors, "legs": {"cat": 4, "dog": 4}}
+    c.run(c.write("x.json", json.dumps(whole)))
+    assert {p["payload"]["row_key"]: p["vector"] for p in c.points()} == vectors
+
+
+def test_wanted_members_are_the_vectors_of_one_row(c: Importer) -> None:
+    c.run("--vector", "title,body", c.write("x.json", json.dumps({"title": A, "body": B})))
+    assert c.column("vector") == [{"title": A, "body": B}]
+
+
 def test_several_vectors_need_a_choice(c: Importer) -> None:
     sparse = {"indices": [3, 9], "values": [0.5, 2.0]}
     path = c.write("x.parquet", {"title": [A], "body": [B], "words": [sparse], "pages": [[2**62]]})

@@ -4,7 +4,8 @@
  *     values    objects one after the other, which may be indented
  *     list      one list of objects
  *     wrapped   one object that holds the rows: as a list of objects at any depth, as an object of
- *               objects there, or as columns, which are members of equal length */
+ *               objects there, as columns, which are members of equal length, or as nothing but
+ *               vectors by their keys */
 #include "base/array.h"
 #include "base/mem.h"
 #include "base/order.h"
@@ -18,6 +19,7 @@
 #define NAME_BYTES_MAX 200
 /* The column that has the key under which a row stood. */
 #define KEY_COLUMN "row_key"
+#define KEYED_NOTE "each member is a row, and its key the column " KEY_COLUMN
 
 struct json_column {
     struct slice name;
@@ -32,6 +34,7 @@ struct json_rows_reader {
     struct json_iter wrapped; /* its rows, unless it has columns */
     struct json_column *columns;
     size_t columns_len, columns_cap;
+    bool keeps_keys; /* under which the columns list their rows */
     struct buf text; /* of a row that is made of columns or of a bare list */
 };
 
@@ -273,9 +276,65 @@ static enum shoal_err next_of_columns(struct row_reader *base, struct errbuf *wh
         json_key_slice(&w, r->columns[i].name);
         json_put_value(&w, cell);
     }
+    JSON_ADD(&w, KV_IF(r->keeps_keys, KV(KEY_COLUMN, first_key)));
     json_end_object(&w);
     TRY(r->text.failed);
     return rows_parse(base, buf_slice(&r->text), why);
+}
+
+/* Keys that only count from 0 say no more than the order of the rows does. */
+static bool has_telling_keys(struct json_value column)
+{
+    char room[SLICE_DECIMAL_MAX];
+    struct slice key;
+    struct json_value v;
+    size_t i = 0;
+    for (struct json_iter it = json_iter(column);
+         json_kind(column) == JSON_OBJECT && json_next(&it, &key, &v); i++) {
+        if (!slice_equal(key, slice_decimal(i, room))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool has_float(struct json_value list)
+{
+    struct json_value v;
+    bool has = false;
+    for (struct json_iter it = json_iter(list); !has && json_next(&it, NULL, &v);) {
+        has = json_kind(v) == JSON_F64;
+    }
+    return has;
+}
+
+/* Such an object could be one row with several vectors, and is that if one of them is wanted. */
+static bool is_vectors_by_keys(struct json_value object, const struct rows_source *source)
+{
+    struct json_value first;
+    struct json_value v;
+    bool is = json_len(object) > 1 && first_of(object, &first) && has_float(first) &&
+              !json_get(object, TRANSFER_VECTOR, &v);
+    for (size_t i = 0; is && i < source->arrays_len; i++) {
+        is = !json_get_slice(object, source->arrays[i], &v);
+    }
+    for (struct json_iter it = json_iter(object); is && json_next(&it, NULL, &v);) {
+        is = is_list_of_numbers(v) && json_len(v) == json_len(first);
+    }
+    return is;
+}
+
+static enum shoal_err take_vectors_by_keys(struct json_rows_reader *r)
+{
+    (void)slice_put(r->base.note, ROWS_NOTE_MAX, 0, SLICE_LIT(KEYED_NOTE));
+    r->whole = TAKE(r->base.doc);
+    r->keeps_keys = true;
+    r->base.unit = "member";
+    r->base.next = next_of_columns;
+    r->base.total = json_len(r->base.fields);
+    return ARRAY_PUSH(
+        NULL, r->columns, r->columns_len, &r->columns_cap,
+        (struct json_column){ SLICE_LIT(TRANSFER_VECTOR), json_iter(r->base.fields) });
 }
 
 /* Takes the members that are as long as a column of vectors, if there is one. */
@@ -297,6 +356,7 @@ static enum shoal_err take_columns(struct json_rows_reader *r, struct json_value
             r->base.total = 0;
         }
     }
+    r->keeps_keys = has_telling_keys(vectors) && !json_get(object, KEY_COLUMN, &v);
     size_t len = slice_put(r->base.note, ROWS_NOTE_MAX, 0, SLICE_LIT("the file has columns"));
     bool has_left_out = false;
     for (struct json_iter it = json_iter(object); json_next(&it, &key, &v);) {
@@ -317,10 +377,14 @@ static enum shoal_err take_columns(struct json_rows_reader *r, struct json_value
 }
 
 /* Leaves the reader as it is if the file's only object is a row itself. */
-static enum shoal_err unwrap(struct json_rows_reader *r, struct slice text, struct errbuf *why)
+static enum shoal_err unwrap(struct json_rows_reader *r, const struct rows_source *source,
+                             struct slice text, struct errbuf *why)
 {
     struct found_lists lists = { .len = 0 };
     const enum shoal_err rc = rows_parse(&r->base, text, why);
+    if (rc == SHOAL_OK && is_vectors_by_keys(r->base.fields, source)) {
+        return take_vectors_by_keys(r);
+    }
     if (rc != SHOAL_OK || is_row(r->base.fields)) {
         return rc == SHOAL_EVALIDATION ? SHOAL_OK : rc; /* The first row reports that. */
     }
@@ -342,6 +406,9 @@ static enum shoal_err unwrap(struct json_rows_reader *r, struct slice text, stru
     if (lists.len == 1 && (!has_one_id(object) || json_len(lists.first) > 1)) {
         (void)snprintf(r->base.note, ROWS_NOTE_MAX,
                        "the rows are those in %s; what lies around them is not stored", lists.name);
+        if (strcmp(lists.name, ".") == 0) {
+            (void)slice_put(r->base.note, ROWS_NOTE_MAX, 0, SLICE_LIT(KEYED_NOTE));
+        }
         r->base.unit = "element";
         r->base.next = next_wrapped;
         r->base.total = json_len(lists.first);
@@ -353,7 +420,8 @@ static enum shoal_err unwrap(struct json_rows_reader *r, struct slice text, stru
 /* --- opening ---------------------------------------------------------------------------------- */
 
 /* Looks at the first object, and at whether anything follows it. */
-static enum shoal_err choose_form(struct json_rows_reader *r, struct errbuf *why)
+static enum shoal_err choose_form(struct json_rows_reader *r, const struct rows_source *source,
+                                  struct errbuf *why)
 {
     struct slice first;
     struct slice rest;
@@ -376,7 +444,7 @@ static enum shoal_err choose_form(struct json_rows_reader *r, struct errbuf *why
         r->base.unit = "object";
         r->base.next = next_value;
     }
-    return is_last ? unwrap(r, slice_make(rest.data, len), why) : SHOAL_OK;
+    return is_last ? unwrap(r, source, slice_make(rest.data, len), why) : SHOAL_OK;
 }
 
 static void release(struct row_reader *base)
@@ -412,5 +480,5 @@ enum shoal_err rows_open_json(const struct rows_source *source, struct row_reade
         r->base.unit = "element";
         r->base.next = next_element;
     }
-    return first == '{' ? choose_form(r, why) : SHOAL_OK;
+    return first == '{' ? choose_form(r, source, why) : SHOAL_OK;
 }
