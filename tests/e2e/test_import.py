@@ -454,6 +454,8 @@ REFUSED: dict[str, tuple[Any, str]] = {
     "pages.parquet": ({"pages": [[1, 2], [3, 4]]}, "pages (2 integers)"),
     "ragged.jsonl": (lines([{"v": A}, {"v": [0.5]}]), "differ in kind or length"),
     "shortened.csv": ("id,v\n1,[0.1 0.2 ... 0.9]\n", "shortened"),
+    "decimal commas.csv": ("id;vector\n1;[0,1 0,2]\n2;[0,3 0,4]\n", "decimal commas"),
+    "gap.csv": ('id,vector\n1,"[0.1,,0.2]"\n', "lacks a number"),
     "headless.csv": (f'1,"{A}"\n', "must name the columns"),
     "titled.csv": ("Our chunks\n" + CSV, "remove any title"),
     "quoted.jsonl": (lines([{"v": ["0.5", "1.5"]}]), "v (it is no list of numbers"),

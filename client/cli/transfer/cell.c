@@ -137,7 +137,17 @@ static enum shoal_err read_sparse(struct json_value sparse, struct arena *arena,
     return read_floats(list, values, out->vector.len, out, why);
 }
 
-/* Reads numbers as SQL and NumPy print them: in any brackets, with commas or blanks between. */
+static size_t count_commas(const char *from, const char *to)
+{
+    size_t commas = 0;
+    for (const char *at = from; at < to; at++) {
+        commas += *at == ',';
+    }
+    return commas;
+}
+
+/* Reads numbers as SQL and NumPy print them: in any brackets, with either commas or blanks between.
+ * A text with both, such as "[0,1 0,2]", has decimal commas. */
 static enum shoal_err read_printed(struct slice text, struct arena *arena, struct cell_vector *out,
                                    struct errbuf *why)
 {
@@ -145,15 +155,20 @@ static enum shoal_err read_printed(struct slice text, struct arena *arena, struc
     const char *at = arena_strndup(arena, inner.data, inner.len);
     float *values = NULL;
     size_t len = 0;
+    size_t commas = 0;
     TRY_ALLOC(at);
     TRY(make_dense(inner.len / 2 + 1, arena, out, &values));
     for (char *end = NULL; *(at += strspn(at, ", \t\r\n")) != '\0'; at = end) {
+        commas += len > 0 ? count_commas(end, at) : 0;
         values[len++] = strtof(at, &end);
         if (end == at || (*end != '\0' && *end != ',' && !char_is_space(*end))) {
             return refuse(why, slice_begins(slice_from_str(at), "...")
                                    ? "its text was shortened by \"...\" when it was written"
                                    : "its text is no list of numbers");
         }
+    }
+    if (commas > 0 && commas != len - 1) {
+        return refuse(why, "its text has decimal commas, or lacks a number or a comma");
     }
     out->vector.len = len;
     out->vector.dim = (uint32_t)len;
