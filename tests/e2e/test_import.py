@@ -340,6 +340,15 @@ def test_an_id_that_repeats_late_stops_the_import(c: Importer, files: int) -> No
     assert c.column("vector")[7] == B
 
 
+def test_passages_keep_their_ids(c: Importer) -> None:
+    settings = {"vectors": {"size": 3, "distance": "Dot"}, "embedder": "some"}
+    row = {"id": 1, "vector": A, "shoal_export": {"version": 1, "settings": settings}}
+    path = c.write("x.jsonl", lines([row]))
+    assert "an export of documents" in c.refuse("--id", "", path)
+    c.refuse("--dry-run", "--force", "--id", "", path, code=0)
+    c.refuse("--dry-run", "--id", "id", path, code=0)
+
+
 def test_skip_counts_through_all_files(c: Importer) -> None:
     first = c.write("a.jsonl", lines([{"id": i, "vector": A} for i in range(3)]))
     second = c.write("b.csv", f'id,vector\n3,"{A}"\n4,"{A}",more\n5,"{A}"\n')

@@ -254,9 +254,27 @@ static enum shoal_err begin_plan(struct target *t, const struct export_descripti
     return buf_keep(&text, &t->arena, &d->settings);
 }
 
+/* A document is found by the id of its first passage, which lists the ids of the others. */
+static enum shoal_err check_ids(const struct target *t, const struct export_description *file,
+                                const struct mapping *m, struct errbuf *why)
+{
+    SCOPED(json_free) struct json_doc *settings = NULL;
+    if (slice_is(m->id, TRANSFER_ID) || !config_is_set(t->cli->options, "id") ||
+        config_bool(t->cli->options, "force")) {
+        return SHOAL_OK;
+    }
+    TRY(json_parse(file->settings, &settings, why));
+    return cli_text(json_root(settings), "embedder", "").len == 0
+               ? SHOAL_OK
+               : err_set(why, SHOAL_EINVAL,
+                         "it is an export of documents, which cannot be read if their passages get "
+                         "other ids. Leave out --id, or give --force");
+}
+
 enum shoal_err target_plan(struct target *t, const struct export_description *file,
                            const struct mapping *m, struct errbuf *why)
 {
+    TRY(file != NULL ? check_ids(t, file, m, why) : SHOAL_OK);
     if (!t->is_known) {
         TRY(begin_plan(t, file));
     } else if (file != NULL) {
