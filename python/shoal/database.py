@@ -370,7 +370,7 @@ class Collection(EmbedderChanges, DocumentErasure, DocumentMirror, DocumentReadi
             limit, filter, using, with_payload, with_vector, score_threshold, ef, exact
         )
         search.dim = rows.dim
-        most = max(1, min(BATCH_SEARCHES, BATCH_HITS // max(limit, 1)))
+        most = max(1, min(BATCH_SEARCHES, BATCH_HITS // limit))
         found: list[Points] = []
         for begin in range(0, rows.len, most):
             count = min(most, rows.len - begin)
@@ -651,8 +651,11 @@ def _search(
     exact: bool,
 ) -> Search:
     """A search that still lacks its vector."""
+    if limit < 1:
+        raise InvalidRequest("limit must be at least 1")
     search = Search()
-    search.limit, search.ef, search.exact = limit, ef, exact
+    # The field has 32 bits, and ctypes would drop the higher ones.
+    search.limit, search.ef, search.exact = min(limit, 2**32 - 1), ef, exact
     search.with_payload, search.with_vector = with_payload, with_vector
     if filter:
         search.filter = to_json(_filters.for_points(filter))

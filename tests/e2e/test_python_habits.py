@@ -60,6 +60,10 @@ def test_a_short_filter_names_the_payload_of_points(shoal, db):  # noqa: F811
     points = db["points"]
     points.upsert([[1, 0], [0, 1]], ids=[1, 2], payloads=[{"user": "ada"}, {"user": "bo"}])
     assert [p.id for p in points.nearest([1, 0], filter={"user": "bo"})] == [2]
+    assert len(points.nearest([1, 0], limit=2**32 + 1)) == points.count() > 1
+    for limit in (0, -1):
+        with pytest.raises(ValueError, match="at least 1"):
+            points.nearest([1, 0], limit=limit)
     for wrong in [{"mustnot": [{"has_id": [1]}]}, {"user": {"$ne": ["ada"]}}, {"$not": 1},
                   {"key": "user", "match": {"value": "ada"}}, {"must": [], "user": "ada"}]:
         with pytest.raises(shoal.InvalidRequest):
