@@ -72,7 +72,7 @@ static enum shoal_err open_rows(struct import *in, const struct import_file *fil
                                   .ids = has_ids ? &in->ids : NULL,
                                   .encoding = config_string(in->cli->options, "encoding"),
                                   .arrays = places == NULL ? NULL : arrays };
-    for (size_t i = 0; i < len * 3; i++) {
+    for (size_t i = 0; places != NULL && i < len * 3; i++) {
         struct buf name = buf_make(PLAN_BYTES_MAX);
         (void)buf_printf(&name, "%.*s%s", SLICE_ARGS(places[i / 3].path), endings[i % 3]);
         TRY(buf_keep(&name, &arena, &arrays[source.arrays_len++]));
