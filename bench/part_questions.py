@@ -104,19 +104,19 @@ def measure_defaults(bench: Any, data: Data, judged: dict[int, Data], live: np.n
         report_defaults(bench, server, judged, "settled")
 
 
-def start_variants(search: Search, ours: Contender, k: int) -> None:
-    """Further processes that search the same index."""
-    chosen = ours.line("chosen")
-    if not chosen:
-        return
-    variants: list[tuple[str, str, list[str]]] = [(BATCH, "batch", [])]
-    if "avx512bw" in Path("/proc/cpuinfo").read_text():
-        variants.append((AVX2, "search", ["--no-avx512"]))
-    for name, verb, options in variants:
+def start_variant(search: Search, ours: Contender, k: int, name: str, verb: str,
+                  *options: str) -> None:
+    """A further process that searches the same index."""
+    if chosen := ours.line("chosen"):
         c = search.index(name, "--kind", chosen["kind"], "--codec", "auto", "--k", k, *options,
                          settings=ours.settings, stored=f"{search.stored}-defaults")
         c.verb = verb
         search.contenders.append(c.start())
+
+
+def start_avx2(search: Search, ours: Contender, k: int) -> None:
+    if "avx512bw" in Path("/proc/cpuinfo").read_text():
+        start_variant(search, ours, k, AVX2, "search", "--no-avx512")
 
 
 def start(search: Search, k: int) -> None:
@@ -135,7 +135,8 @@ def start(search: Search, k: int) -> None:
             continue
         search.say_start(c)
         if c.name == OURS:
-            start_variants(search, c, k)
+            start_variant(search, c, k, BATCH, "batch")
+            start_avx2(search, c, k)
 
 
 def measure_speed(bench: Any, data: Data, k: int) -> None:

@@ -58,8 +58,8 @@ struct service {
     struct collection_counters *by_collection;
     /* The binary fronts call points/point_blocks.h as these operations. */
     const struct operation *upsert, *retrieve, *scroll, *search, *search_batch;
-    uint64_t started_s;                      /* since 1970 */
-    atomic_size_t running;                   /* calls whose work is under way */
+    uint64_t started_s;    /* since 1970 */
+    atomic_size_t running; /* calls whose work is under way */
     atomic_bool is_stopping;
     struct job monitor;   /* health.h owns it. */
     atomic_size_t copies; /* unfinished_copy.h counts those that run. */
