@@ -188,20 +188,32 @@ static enum shoal_err restore(const struct folder_indexes *all, const char *snap
     return rc;
 }
 
-/* Gives the collection the index's points, unless an interrupted attempt has done so. */
+static enum shoal_err find_collection(const struct folder_indexes *all, const char *collection,
+                                      struct errbuf *why)
+{
+    return cli_fetch(CLI_ON(all->db, collection), "GET /collections/{collection}", NULL, NULL, why);
+}
+
+/* Gives the collection the index's points, unless an interrupted attempt has done so. The server
+ * goes on with the restore of a command that was killed, so that one may also end before ours. */
 static enum shoal_err fill(const struct folder_indexes *all, const struct earlier_index *index,
                            const char *collection, struct errbuf *why)
 {
     char snapshot[PATH_MAX] = "";
-    const enum shoal_err rc = cli_fetch(CLI_ON(all->db, collection),
-                                        "GET /collections/{collection}", NULL, NULL, why);
-    if (rc != SHOAL_ENOTFOUND) {
-        return rc;
+    const enum shoal_err found = find_collection(all, collection, why);
+    if (found != SHOAL_ENOTFOUND) {
+        return found;
     }
     err_clear(why);
     cli_notef("taking over an earlier version's index of %s", index->files.paths[0]);
     TRY(take_snapshot(index, all->server->clock, snapshot, why));
-    return snapshot[0] != '\0' ? restore(all, snapshot, collection, why) : SHOAL_OK;
+    const enum shoal_err restored = snapshot[0] != '\0' ? restore(all, snapshot, collection, why)
+                                                        : SHOAL_OK;
+    if (restored != SHOAL_OK && find_collection(all, collection, NULL) != SHOAL_OK) {
+        return restored;
+    }
+    err_clear(why);
+    return SHOAL_OK;
 }
 
 static enum shoal_err convert(struct folder_indexes *all, const struct earlier_index *index,
