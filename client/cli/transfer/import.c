@@ -66,13 +66,14 @@ static enum shoal_err open_rows(struct import *in, const struct import_file *fil
     static const char *const endings[] = { "", "." CELL_INDICES, "." CELL_VALUES };
     SCOPED(arena_release) struct arena arena = arena_make(PLAN_BYTES_MAX);
     struct slice arrays[ARRAYS_MAX];
+    const bool has_places = places != NULL;
     const bool has_ids = config_string(in->cli->options, "ids") != NULL;
     struct rows_source source = { .format = file->format,
                                   .input = file->input,
                                   .ids = has_ids ? &in->ids : NULL,
                                   .encoding = config_string(in->cli->options, "encoding"),
-                                  .arrays = places == NULL ? NULL : arrays };
-    for (size_t i = 0; places != NULL && i < len * 3; i++) {
+                                  .arrays = has_places ? arrays : NULL };
+    for (size_t i = 0; has_places && i < len * 3; i++) {
         struct buf name = buf_make(PLAN_BYTES_MAX);
         (void)buf_printf(&name, "%.*s%s", SLICE_ARGS(places[i / 3].path), endings[i % 3]);
         TRY(buf_keep(&name, &arena, &arrays[source.arrays_len++]));
