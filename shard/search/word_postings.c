@@ -1,13 +1,14 @@
 #include "shard/search/word_postings.h"
 
 #include "base/array.h"
+#include "base/order.h"
 #include "base/scope.h"
 #include "base/work.h"
 
 #include <stdlib.h>
 
 struct listed_row {
-    uint64_t row;
+    uint64_t row;   /* comes first, for order_u64 */
     uint16_t point; /* its place among the ids */
 };
 
@@ -19,13 +20,6 @@ struct part_points {
     uint16_t points[SHARD_WORDS_IDS_MAX];
     uint32_t len;
 };
-
-static int compare_rows(const void *a, const void *b)
-{
-    const uint64_t x = ((const struct listed_row *)a)->row;
-    const uint64_t y = ((const struct listed_row *)b)->row;
-    return (x > y) - (x < y);
-}
 
 enum shoal_err word_postings_init(struct word_postings *p, const struct shard_view *v,
                                   const struct shard_ask_words *q, struct arena *arena,
@@ -56,7 +50,7 @@ static enum shoal_err find_rows(struct word_postings *p, struct errbuf *why)
             return rc;
         }
     }
-    qsort(p->rows, p->rows_len, sizeof(*p->rows), compare_rows);
+    qsort(p->rows, p->rows_len, sizeof(*p->rows), order_u64);
     return SHOAL_OK;
 }
 

@@ -116,13 +116,10 @@ const struct config_option cli_options[] = {
     { FLAG("resume"), .help = "export to .jsonl: resumes an interrupted export." },
     { OPTION("skip", CONFIG_U64, "N", "0"), .help = "import: skips the first N lines or rows." },
     { OPTION("shard-key", CONFIG_STRING, "KEY", NULL),
-      .help = "import, ingest, mirror, search, context, ask, eval: only the documents of this "
-              "shard key, "
-              "such as a "
-              "tenant, "
-              "region or month. import and ingest create a missing key in a collection that has "
-              "such keys "
-              "(\"sharding_method\": \"custom\") or is new." },
+      .help =
+          "import, ingest, mirror, search, context, ask, eval: only the documents of this "
+          "shard key, such as a tenant, region or month. import and ingest create a missing "
+          "key in a collection that has such keys (\"sharding_method\": \"custom\") or is new." },
     { FLAG("sync"), .help = "ingest: removes documents whose files have left the named folders." },
     { FLAG("allow-empty"),
       .help = "ingest, mirror: lets an empty folder or input delete its documents. "
@@ -183,8 +180,8 @@ const struct config_option cli_options[] = {
           "(deu+eng), auto to detect them, or off. The default is SHOAL_OCR, or else auto." },
     { OPTION("encoding", CONFIG_STRING, "NAME", NULL),
       .help = "import, ingest, mirror, source add, FOLDER: the encoding of files that are not "
-              "UTF-8 and "
-              "declare none, such as windows-1252, cp850 or utf-16le. By default it is guessed." },
+              "UTF-8 and declare none, such as windows-1252, cp850 or utf-16le. By default it is "
+              "guessed." },
     { OPTION("include", CONFIG_STRING, "PATTERN", NULL), .repeats = true, .in_lines = true,
       .help = "ingest, mirror, source add, FOLDER: only the files that match: '*.pdf'; ingest "
               "takes them "

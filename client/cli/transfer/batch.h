@@ -1,8 +1,8 @@
 /* Batch: points on their way to a collection, as one block.
  *
- * What the server refuses as wrong or too large is halved until the one point is found that it
- * refuses, so that all before it are stored and its row can be named. What the server has no time
- * for is sent again; writing the same points twice changes nothing.
+ * A block that the server refuses as wrong or too large is halved until the wrong point is found.
+ * So all points before it are stored, and its row can be named. A block is sent again while the
+ * server is busy; writing the same points twice changes nothing.
  *
  * Threads: one. */
 #ifndef SHOAL_CLIENT_CLI_BATCH_H

@@ -71,13 +71,20 @@ static enum shoal_err make_dense(size_t len, struct arena *arena, struct cell_ve
     return SHOAL_OK;
 }
 
+bool cell_has_float(struct json_value list)
+{
+    struct json_value v;
+    bool has = false;
+    for (struct json_iter it = json_iter(list); !has && json_next(&it, NULL, &v);) {
+        has = json_kind(v) == JSON_F64;
+    }
+    return has;
+}
+
 static enum shoal_err read_floats(struct json_value list, float *to, size_t len,
                                   struct cell_vector *out, struct errbuf *why)
 {
-    struct json_value v;
-    for (struct json_iter it = json_iter(list); !out->has_floats && json_next(&it, NULL, &v);) {
-        out->has_floats = json_kind(v) == JSON_F64;
-    }
+    out->has_floats = out->has_floats || cell_has_float(list);
     return json_floats(list, to, len) ? SHOAL_OK
                                       : refuse(why, "it is no list of numbers of the right length");
 }

@@ -41,6 +41,8 @@ bool cell_find(struct json_value v, struct slice path, struct json_value *out);
 /* Returns false unless the path has the form FIRST..LAST. */
 bool cell_split_range(struct slice path, struct slice *first, struct slice *last);
 bool cell_is_sparse(struct json_value v);
+/* Returns whether a list has a number that is not written as an integer. */
+bool cell_has_float(struct json_value list);
 
 /* The vector lies in the arena or in the row. SHOAL_ENOTFOUND: the cell is missing, null or empty.
  * SHOAL_EVALIDATION: it is no vector. SHOAL_ENOMEM. */

@@ -97,15 +97,19 @@ static void show(struct export *e, bool last)
 }
 
 /* One id may be a point under each shard key, so an offset holds only within one key. */
+static bool goes_by_keys(const struct export_description *d)
+{
+    return d->has_shard_keys && !d->hides_shard_keys;
+}
+
 static enum shoal_err export_pages(struct export *e, struct errbuf *why)
 {
     const struct export_description *d = &e->collection;
-    const bool goes_by_keys = d->has_shard_keys && !d->hides_shard_keys;
-    while (e->key < (goes_by_keys ? d->shard_keys_len : 1)) {
+    while (e->key < (goes_by_keys(d) ? d->shard_keys_len : 1)) {
         SCOPED(shoal_result_free) struct shoal_result *found = NULL;
         const struct shoal_page page = { .offset = e->has_offset ? &e->offset : NULL,
                                          .limit = (uint32_t)min_u64(e->page, e->page_max) };
-        e->select.shard_key = goes_by_keys ? d->shard_keys[e->key].data : NULL;
+        e->select.shard_key = goes_by_keys(d) ? d->shard_keys[e->key].data : NULL;
         TRY(fetch(e, page, &e->select, &found, why));
         TRY(e->sink->put(e->sink, &found->points, why));
         e->written += found->points.len;
@@ -128,8 +132,7 @@ static enum shoal_err find_uuids(struct export *e, struct errbuf *why)
 {
     SCOPED(shoal_result_free) struct shoal_result *found = NULL;
     const struct shoal_id lowest = { .is_uuid = true };
-    if (e->collection.has_shard_keys && !e->collection.hides_shard_keys &&
-        e->collection.shard_keys_len == 0) {
+    if (goes_by_keys(&e->collection) && e->collection.shard_keys_len == 0) {
         return SHOAL_OK;
     }
     TRY(fetch(e, (struct shoal_page){ .offset = &lowest, .limit = 1 },
@@ -167,7 +170,7 @@ static enum shoal_err resume_behind(struct export *e, struct slice line, struct 
         shoal_id_parse(cli_text(json_root(doc), TRANSFER_ID, "").data, &e->offset) != SHOAL_E_OK) {
         return SHOAL_OK;
     }
-    if (d->has_shard_keys && !d->hides_shard_keys) {
+    if (goes_by_keys(d)) {
         TRY(json_get(json_root(doc), TRANSFER_SHARD_KEY, &v) ? json_print(v, &key) : SHOAL_OK);
         while (e->key < d->shard_keys_len && !slice_equal(d->shard_keys[e->key], buf_slice(&key))) {
             e->key++;

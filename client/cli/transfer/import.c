@@ -456,8 +456,7 @@ static int run_import(struct cli *cli)
 static const struct cli_form forms[] = {
     { "import NAME [FILE...]",
       "stores the rows of JSON, CSV, Parquet, .npy or .fvecs files, of folders or of standard "
-      "input "
-      "as points; creates the collection if it does not exist",
+      "input as points; creates the collection if it does not exist",
       .run = run_import },
     { 0 },
 };

@@ -409,7 +409,7 @@ enum shoal_err mapping_choose(const struct mapping_request *request, struct aren
 
 /* --- words ------------------------------------------------------------------------------------ */
 
-static bool is_json_column(const struct mapping *m, struct slice path)
+bool mapping_is_json_column(const struct mapping *m, struct slice path)
 {
     for (size_t i = 0; i < m->json_columns_len; i++) {
         if (slice_equal(m->json_columns[i], path)) {
@@ -453,7 +453,7 @@ static void word_payload(const struct mapping *m, const struct row_survey *surve
             !slice_equal(path, m->id) &&
             !(m->takes_shard_key && slice_is(path, TRANSFER_SHARD_KEY)) &&
             len++ < LISTED_COLUMNS_MAX) {
-            const char *kind = is_json_column(m, path) ? "JSON" : word_kinds(column->kinds);
+            const char *kind = mapping_is_json_column(m, path) ? "JSON" : word_kinds(column->kinds);
             const bool is_opened = slice_is(path, TRANSFER_PAYLOAD) &&
                                    line_is_one_of(slice_from_str(kind), "JSON object");
             (void)buf_printf(out, "%s%.*s (%s)", len > 1 ? ", " : "", SLICE_ARGS(path),

@@ -60,6 +60,7 @@ struct mapping_request {
 SHOAL_MUST_CHECK enum shoal_err mapping_choose(const struct mapping_request *request,
                                                struct arena *arena, struct mapping *out,
                                                struct errbuf *why);
+bool mapping_is_json_column(const struct mapping *m, struct slice path);
 /* Appends lines that tell the user what becomes of each column. */
 void mapping_word(const struct mapping *m, const struct row_survey *survey,
                   const struct export_description *collection, struct buf *out);

@@ -8,7 +8,6 @@
 #include <math.h>
 #include <stdio.h>
 
-#define ID_TEXT_MAX 37
 /* Doubles keep each integer up to this one. */
 #define DOUBLE_INTEGER_MAX 0x1p53
 /* Of the vectors, the id, the shard key and the description. */
@@ -25,8 +24,8 @@ struct taken {
 /* Sets *is_exact if the id shows the text as it is. Digits with a leading zero are no number. */
 static enum shoal_err take_text_id(struct slice text, struct shoal_id *out, bool *is_exact)
 {
-    char given[2 * ID_TEXT_MAX];
-    char shown[ID_TEXT_MAX];
+    char given[2 * TRANSFER_ID_TEXT_MAX];
+    char shown[TRANSFER_ID_TEXT_MAX];
     if (slice_put(given, sizeof(given), 0, text) == text.len && strlen(given) == text.len &&
         shoal_id_parse(given, out) == SHOAL_E_OK) {
         shoal_id_print(out, shown);
@@ -42,7 +41,7 @@ static enum shoal_err take_text_id(struct slice text, struct shoal_id *out, bool
 static enum shoal_err take_id(struct json_value v, struct shoal_id *out, bool *is_exact,
                               struct errbuf *why)
 {
-    char digits[ID_TEXT_MAX];
+    char digits[TRANSFER_ID_TEXT_MAX];
     struct slice text;
     uint64_t number = 0;
     int64_t negative = 0;
@@ -197,15 +196,13 @@ static enum shoal_err open_text(const struct mapping *m, struct slice column, st
                                 struct json_doc **doc)
 {
     struct slice text;
-    for (size_t i = 0; i < m->json_columns_len; i++) {
-        if (slice_equal(m->json_columns[i], column) && json_string(*v, &text) &&
-            (slice_begins(text, "{") || slice_begins(text, "["))) {
-            const enum shoal_err rc = json_parse(text, doc, NULL);
-            *v = rc == SHOAL_OK ? json_root(*doc) : *v;
-            return rc == SHOAL_ENOMEM ? rc : SHOAL_OK;
-        }
+    if (!mapping_is_json_column(m, column) || !json_string(*v, &text) ||
+        !(slice_begins(text, "{") || slice_begins(text, "["))) {
+        return SHOAL_OK;
     }
-    return SHOAL_OK;
+    const enum shoal_err rc = json_parse(text, doc, NULL);
+    *v = rc == SHOAL_OK ? json_root(*doc) : *v;
+    return rc == SHOAL_ENOMEM ? rc : SHOAL_OK;
 }
 
 /* Returns whether the column lies in a range FIRST..LAST. *last is empty outside of one. */

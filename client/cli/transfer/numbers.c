@@ -4,16 +4,19 @@
 
 #include <assert.h>
 
+enum number_form { FORM_FLOAT, FORM_SIGNED, FORM_UNSIGNED };
+
 static const struct {
     const char *name;
     size_t size;
+    enum number_form form;
 } types[NUMBER_TYPES] = {
-    [NUMBER_F32] = { "float32", 4 }, [NUMBER_F64] = { "float64", 8 },
-    [NUMBER_I32] = { "int32", 4 },   [NUMBER_I64] = { "int64", 8 },
-    [NUMBER_U32] = { "uint32", 4 },  [NUMBER_U64] = { "uint64", 8 },
-    [NUMBER_U8] = { "uint8", 1 },    [NUMBER_I8] = { "int8", 1 },
-    [NUMBER_U16] = { "uint16", 2 },  [NUMBER_I16] = { "int16", 2 },
-    [NUMBER_F16] = { "float16", 2 }, [NUMBER_BF16] = { "bfloat16", 2 },
+    [NUMBER_F32] = { "float32", 4, FORM_FLOAT },   [NUMBER_F64] = { "float64", 8, FORM_FLOAT },
+    [NUMBER_I32] = { "int32", 4, FORM_SIGNED },    [NUMBER_I64] = { "int64", 8, FORM_SIGNED },
+    [NUMBER_U32] = { "uint32", 4, FORM_UNSIGNED }, [NUMBER_U64] = { "uint64", 8, FORM_UNSIGNED },
+    [NUMBER_U8] = { "uint8", 1, FORM_UNSIGNED },   [NUMBER_I8] = { "int8", 1, FORM_SIGNED },
+    [NUMBER_U16] = { "uint16", 2, FORM_UNSIGNED }, [NUMBER_I16] = { "int16", 2, FORM_SIGNED },
+    [NUMBER_F16] = { "float16", 2, FORM_FLOAT },   [NUMBER_BF16] = { "bfloat16", 2, FORM_FLOAT },
 };
 
 size_t number_size(enum number_type type)
@@ -23,7 +26,7 @@ size_t number_size(enum number_type type)
 
 bool number_is_float(enum number_type type)
 {
-    return strstr(types[type].name, "float") != NULL;
+    return types[type].form == FORM_FLOAT;
 }
 
 enum number_type number_type_named(struct slice name)
@@ -73,7 +76,7 @@ void numbers_to_floats(enum number_type type, const void *from, size_t len, floa
 uint64_t numbers_integer_at(enum number_type type, const void *from, size_t i)
 {
     const size_t size = number_size(type);
-    const uint64_t sign = types[type].name[0] == 'i' ? UINT64_C(1) << (8 * size - 1) : 0;
+    const uint64_t sign = types[type].form == FORM_SIGNED ? UINT64_C(1) << (8 * size - 1) : 0;
     uint64_t bits = 0;
     assert(!number_is_float(type));
     memcpy(&bits, (const char *)from + (i * size), size);

@@ -10,7 +10,7 @@
 #include "base/mem.h"
 #include "base/order.h"
 #include "base/scan.h"
-#include "client/cli/transfer/rows.h"
+#include "client/cli/transfer/cell.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -298,22 +298,12 @@ static bool has_telling_keys(struct json_value column)
     return false;
 }
 
-static bool has_float(struct json_value list)
-{
-    struct json_value v;
-    bool has = false;
-    for (struct json_iter it = json_iter(list); !has && json_next(&it, NULL, &v);) {
-        has = json_kind(v) == JSON_F64;
-    }
-    return has;
-}
-
 /* Such an object could be one row with several vectors, and is that if one of them is wanted. */
 static bool is_vectors_by_keys(struct json_value object, const struct rows_source *source)
 {
     struct json_value first;
     struct json_value v;
-    bool is = json_len(object) > 1 && first_of(object, &first) && has_float(first) &&
+    bool is = json_len(object) > 1 && first_of(object, &first) && cell_has_float(first) &&
               !json_get(object, TRANSFER_VECTOR, &v);
     for (size_t i = 0; is && i < source->arrays_len; i++) {
         is = !json_get_slice(object, source->arrays[i], &v);

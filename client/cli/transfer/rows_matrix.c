@@ -3,12 +3,12 @@
  *     .npy     NumPy's own, with any integers or floats. A plain list is one vector.
  *     .fvecs   floats, and before each row its length */
 #include "base/mem.h"
+#include "base/point/distance.h"
 #include "client/cli/transfer/npy.h"
 #include "client/cli/transfer/rows.h"
 
 #include <inttypes.h>
 
-#define DIM_MAX 65536u
 #define IDS_TEXT_MAX 64
 
 struct matrix_rows {
@@ -41,7 +41,7 @@ static enum shoal_err take_length(struct matrix_rows *r, struct errbuf *why)
     const void *bytes = NULL;
     TRY(take_bytes(r->input, sizeof(uint32_t), &bytes, why));
     r->cell.len = numbers_integer_at(NUMBER_U32, bytes, 0);
-    return r->cell.len > 0 && r->cell.len <= DIM_MAX
+    return r->cell.len > 0 && r->cell.len <= VECTOR_DIM_MAX
                ? SHOAL_OK
                : err_set(why, SHOAL_EPARSE, "it says that it has %zu components", r->cell.len);
 }
@@ -98,9 +98,9 @@ static enum shoal_err open_npy(struct matrix_rows *r, struct errbuf *why)
     struct slice all;
     TRY(npy_read_head(r->input, &r->head, why));
     const uint64_t dim = r->head.is_list ? r->head.rows : r->head.columns;
-    if (dim == 0 || dim > DIM_MAX) {
-        return err_set(why, SHOAL_EPARSE, "its vectors have %" PRIu64 " components, not 1 to %u",
-                       dim, DIM_MAX);
+    if (dim == 0 || dim > VECTOR_DIM_MAX) {
+        return err_set(why, SHOAL_EPARSE, "its vectors have %" PRIu64 " components, not 1 to %d",
+                       dim, VECTOR_DIM_MAX);
     }
     r->base.total = r->head.is_list ? 1 : r->head.rows;
     r->column.type = r->head.type;

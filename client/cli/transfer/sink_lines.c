@@ -5,7 +5,6 @@
 #include <errno.h>
 
 #define LINE_BYTES_MAX (1u << 30)
-#define ID_TEXT_MAX 37
 
 struct line_sink {
     struct sink base;
@@ -88,7 +87,7 @@ static enum shoal_err put(struct sink *base, const struct shoal_block *points, s
     for (size_t i = 0; i < points->len; i++) {
         const struct shoal_id *id = &points->ids[i];
         const struct point_at point = { points, i };
-        char uuid[ID_TEXT_MAX];
+        char uuid[TRANSFER_ID_TEXT_MAX];
         shoal_id_print(id, uuid);
         TRY(write_line(
             s,

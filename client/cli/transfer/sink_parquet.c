@@ -5,7 +5,6 @@
 #include "client/cli/transfer/sink.h"
 
 #define PAGE_BYTES_MAX (1u << 30)
-#define ID_TEXT_MAX 37
 #define OWN_COLUMNS TRANSFER_ID " " TRANSFER_PAYLOAD " " TRANSFER_SHARD_KEY
 
 struct parquet_sink {
@@ -29,7 +28,7 @@ static enum shoal_err put(struct sink *base, const struct shoal_block *points, s
     }
     for (size_t i = 0; i < points->len; i++) {
         if (s->config.has_uuids) {
-            char *id = arena_alloc(&arena, ID_TEXT_MAX);
+            char *id = arena_alloc(&arena, TRANSFER_ID_TEXT_MAX);
             TRY_ALLOC(id);
             shoal_id_print(&points->ids[i], id);
             texts[i] = id;

@@ -9,6 +9,8 @@
 #define TRANSFER_LINE_MAX (32u << 20)
 /* Vectors of one collection, as the server limits them. */
 #define TRANSFER_VECTORS_MAX 64
+/* Bytes that shoal_id_print may write. */
+#define TRANSFER_ID_TEXT_MAX 37
 
 /* The members of a point in an export. */
 #define TRANSFER_ID "id"

@@ -29,12 +29,15 @@ struct imported {
 
 /* --- added points ----------------------------------------------------------------------------- */
 
+static bool is_unconditional(const struct op *op)
+{
+    return op->mode == OP_MODE_UPSERT && op->filter == NULL;
+}
+
 size_t point_import_room(const struct point_import *import)
 {
     const struct op *op = import->op;
-    return op->mode == OP_MODE_UPSERT && op->filter == NULL
-               ? OP_POINTS_MAX - op->points_len - import->len
-               : 0;
+    return is_unconditional(op) ? OP_POINTS_MAX - op->points_len - import->len : 0;
 }
 
 enum shoal_err point_import_add(struct point_import *import, struct point_id id,
@@ -237,7 +240,6 @@ enum shoal_err point_import_prepare(struct point_import *import)
                                                          import->ctx->deadline_ns, import->why));
         TRY(c->has_readers ? close_like_heads(import, &passages) : SHOAL_OK);
     }
-    return op->mode == OP_MODE_UPSERT && op->filter == NULL
-               ? point_stage_prepare(import, passages.staged, passages.staged_len)
-               : SHOAL_OK;
+    return is_unconditional(op) ? point_stage_prepare(import, passages.staged, passages.staged_len)
+                                : SHOAL_OK;
 }

@@ -3,7 +3,7 @@
  *
  * Such passages have revisions (docs/internals/records.md). An upsert that brings a revision which
  * the stored head does not name also writes the document's draft, which hides it. The upsert that
- * brings the head takes the head's revisions off the draft. What stays hidden expires after a day.
+ * brings the head takes the head's revisions off the draft. Hidden passages expire after a day.
  *
  * Threads: as call.h; blocks. */
 #ifndef SHOAL_RAG_SERVICE_DOCUMENTS_POINT_STAGE_H
