@@ -1,5 +1,6 @@
 #include "shard/shard_erase.h"
 
+#include "base/scope.h"
 #include "shard/log/log_erase.h"
 #include "shard/shard_apply.h"
 #include "shard/shard_attachments.h"
@@ -157,7 +158,9 @@ void shard_interrupt_erasure(struct shard *s)
 enum shoal_err shard__optimize_and_erase(struct shard *s, uint64_t deadline_ns, struct errbuf *why)
 {
     const struct wipe_wait wait = { s->config.clock, deadline_ns, &s->builder.cancel };
-    enum shoal_err rc = shard_optimize(s, deadline_ns, why);
-    rc = rc == SHOAL_OK ? shard_erase(s, ERASE_ASKED, deadline_ns, why) : rc;
-    return rc == SHOAL_OK ? log_wipe(s->config.log, &wait, why) : rc;
+    TRY(shard__check_health(s, why));
+    TRY(catch_up(s, deadline_ns, why));
+    TRY(shard_optimize(s, deadline_ns, why));
+    TRY(shard_erase(s, ERASE_ASKED, deadline_ns, why));
+    return log_wipe(s->config.log, &wait, why);
 }

@@ -29,7 +29,8 @@ SHOAL_MUST_CHECK enum shoal_err shard_erase(struct shard *s, enum erase_scope sc
 /* Ends the erasures that are under way with SHOAL_ECANCELED. It does not wait. */
 void shard_interrupt_erasure(struct shard *s);
 
-/* Answers SHARD_OPTIMIZE: it optimizes, erases, and wipes the log's file. */
+/* Answers SHARD_OPTIMIZE: it applies all acknowledged writes, optimizes, erases, and wipes the
+ * log's file. */
 SHOAL_MUST_CHECK enum shoal_err shard__optimize_and_erase(struct shard *s, uint64_t deadline_ns,
                                                           struct errbuf *why);
 

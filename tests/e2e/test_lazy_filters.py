@@ -231,7 +231,7 @@ def test_a_sample_draws_from_all_matches_alike(nodes, points):
 def test_multivectors_find_as_much_as_under_an_index(nodes):
     r = random.Random(SEED + 5)
     path = "/collections/multi"
-    ok(nodes[0], "PUT", path, {"shard_number": 1, "vectors": {
+    ok(nodes[0], "PUT", path, {"shard_number": 1, "replication_factor": 1, "vectors": {
         "size": DIM, "distance": "Dot", "multivector_config": {"comparator": "max_sim"}}})
     ok(nodes[0], "PUT", f"{path}/index?wait=true", {"field_name": "m", "field_schema": "integer"})
     ok(nodes[0], "PUT", f"{path}/points?wait=true", {"points": [

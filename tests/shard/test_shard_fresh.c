@@ -1,4 +1,5 @@
 /* How new a read is: three replicas in one process, whose messages the test may lose. */
+#include "base/scope.h"
 #include "tests/shard/test_shard_rig.h"
 
 #include <sched.h>
@@ -167,6 +168,26 @@ static void test_a_replica_that_is_cut_off_answers_no_fresh_read(void **state)
     assert_int_equal(a.count, 2);
 }
 
+static void test_a_replica_that_is_behind_optimizes_all_acknowledged_writes(void **state)
+{
+    struct replicas *all = *state;
+    struct shard_written w = { 0 };
+    struct shard_answer a;
+    struct replica *leader = write_point(all, 1, &w);
+    struct replica *late = leader == &all->list[0] ? &all->list[1] : &all->list[0];
+    atomic_store(&late->is_cut, true);
+    (void)write_point(all, 2, &w);
+    atomic_store(&late->is_cut, false);
+    SCOPED(arena_release) struct arena arena = arena_make(1u << 20);
+    struct shard_request optimize = { .kind = SHARD_OPTIMIZE };
+    struct shard_request list = { .kind = SHARD_SEGMENTS };
+    assert_int_equal(shard_answer(late->rig.shard, &optimize, &arena, &a), SHOAL_OK);
+    assert_int_equal(shard_answer(late->rig.shard, &list, &arena, &a), SHOAL_OK);
+    assert_int_equal(a.len, 2);
+    assert_int_equal(a.segments[0].points, 0); /* the growing rows */
+    assert_int_equal(a.segments[1].points, 2);
+}
+
 /* Others may know of a vector that was made while this one was away. */
 static void test_a_replica_that_is_cut_off_refuses_no_vector(void **state)
 {
@@ -253,6 +274,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         WITH(test_every_replica_shows_what_is_asked_for),
         WITH(test_a_replica_that_is_cut_off_answers_no_fresh_read),
+        WITH(test_a_replica_that_is_behind_optimizes_all_acknowledged_writes),
         WITH(test_a_replica_that_is_cut_off_refuses_no_vector),
         WITH(test_a_write_that_never_was_is_no_wait),
         WITH(test_a_session_that_saw_lost_writes_is_told_so),
