@@ -281,10 +281,82 @@ def test_what_is_not_obeyed_is_refused_by_name(ai, shed):
 def test_a_collection_is_searched_by_its_name_but_not_deleted(ai, server):
     collection(server, "yard", metadata={"year": 1, "tags": ["a"]})
     [hit] = ai.vector_stores.search("yard", query=ASK)
-    assert (hit.file_id, hit.attributes) == ("yard/ladder.md", {"year": 1})
+    assert (hit.filename, hit.attributes) == ("yard/ladder.md", {"year": 1})
     assert "yard" not in [s.id for s in ai.vector_stores.list()]
     with pytest.raises(openai.BadRequestError, match="not made as a vector store"):
         ai.vector_stores.delete("yard")
+
+
+def test_a_citation_of_any_document_opens_as_a_file(ai, server):
+    collection(server, "barn", metadata={"year": 1}, original={"code": 5})
+    responses = respond(ai, tools=[search_tool("barn")]), respond(ai, model="barn")
+    [file] = {a.file_id for r in responses for a in r.output[-1].content[0].annotations}
+    shown = ai.files.retrieve(file)
+    assert (shown.id, shown.filename, shown.bytes) == (file, "yard/ladder.md", len(LADDER))
+    assert abs(shown.created_at - time.time()) < 600 and shown.expires_at is None
+    assert ai.files.content(file).text == LADDER
+    in_store = ai.vector_stores.files.retrieve(file, vector_store_id="barn")
+    assert (in_store.status, in_store.attributes) == ("completed", {"year": 1})
+    assert in_store.created_at == shown.created_at
+    [content] = ai.vector_stores.files.content(file, vector_store_id="barn")
+    assert LADDER in content.text
+    ai.vector_stores.files.update(file, vector_store_id="barn", attributes={"year": 2})
+    assert [hit.attributes for hit in ai.vector_stores.search("barn", query=ASK)] == [{"year": 2}]
+    other = ai.vector_stores.create(name="other").id
+    with pytest.raises(openai.NotFoundError):
+        ai.vector_stores.files.retrieve(file, vector_store_id=other)
+    with pytest.raises(openai.BadRequestError, match="only an upload"):
+        ai.vector_stores.files.create(other, file_id=file)
+    assert ai.files.delete(file).deleted and not found(ai, "barn")
+    for gone in (file, file[:-1], "file-doc-", "file-doc-6261726e", "file-doc-zz0000aa"):
+        with pytest.raises(openai.NotFoundError):
+            ai.files.content(gone)
+
+
+def test_a_file_that_is_not_kept_opens_as_its_text(ai, server):
+    page = f"<html><body><p>{LADDER}</p></body></html>"
+    files = []
+    for name, keeps in (("kept", True), ("read", False)):
+        operate(server, "PUT", f"/v1/collections/{name}", {"keep_originals": keeps})
+        ai.put(f"/collections/{name}/files/{name}.html", cast_to=object, content=page.encode())
+        files += [ai.files.retrieve(file.id) for file in ai.vector_stores.files.list(name)]
+    assert {(f.filename, f.bytes, ai.files.content(f.id).text) for f in files} == {
+        ("kept.html", len(page), page), ("read.html.txt", len(LADDER), LADDER)}
+
+
+def test_a_store_lists_uploads_and_other_documents_in_pages(ai, server):
+    store = ai.vector_stores.create(name="mixed").id
+    add(ai, store, "rake.txt", RAKE)
+    operate(server, "PUT", f"/v1/collections/{store}/documents", {"defer": True, "documents": [
+        {"id": f"Ölfass {n}/plague", "text": f"The plague {n}."} for n in range(5)]})
+    counts = ai.vector_stores.retrieve(store).file_counts
+    assert (counts.total, counts.completed, counts.in_progress) == (6, 1, 5)
+    names = []
+    for file in ai.vector_stores.files.list(store, limit=2, order="asc"):
+        names.append(ai.files.retrieve(file.id).filename)
+        ai.vector_stores.files.delete(file.id, vector_store_id=store)
+    assert names == [f"Ölfass {n}/plague" for n in range(5)] + ["rake.txt"]
+
+
+def test_the_id_of_a_document_opens_nothing_that_a_search_hides(ai, server):
+    collection(server, "loft")
+    owners = {name: tenant(server, name, access="write") for name in ("cleo", "dora")}
+    for name, owner in owners.items():
+        owner.put("/collections/loft/documents", cast_to=object, body={
+            "documents": [{"id": "yard/ladder.md", "text": f"{name} has the ladder."}]})
+    hits = {hit.content[0].text: hit.file_id for hit in ai.vector_stores.search("loft", query=ASK)}
+    assert len(hits) == 3 and all(ai.files.content(id).text == text for text, id in hits.items())
+    cleo = owners["cleo"]
+    [own] = cleo.vector_stores.search("loft", query=ASK)
+    assert cleo.files.content(own.file_id).text == "cleo has the ladder."
+    assert cleo.files.content(hits[LADDER]).text == "cleo has the ladder."
+    for call in (cleo.files.content, cleo.files.retrieve, cleo.files.delete):
+        with pytest.raises(openai.PermissionDeniedError):
+            call(hits["dora has the ladder."])
+    with pytest.raises(openai.PermissionDeniedError):
+        client(server, "reader").files.delete(hits[LADDER])
+    with pytest.raises(openai.PermissionDeniedError):
+        person(server, "user:ada").files.content(hits[LADDER])
 
 
 # --- responses

@@ -30,8 +30,8 @@ CONSTANT_TYPE(const_file_citation, "\"file_citation\"");
 
 static const struct json_key citation_keys[] = {
     { JSON_FIELD_BY("type", const_file_citation) },
-    { JSON_FIELD_AS("file_id", struct file_citation, document, store_file_id_type) },
-    { JSON_FIELD_AS("filename", struct file_citation, document, store_filename_type) },
+    { JSON_FIELD("file_id", struct file_citation, file_id), .description = "The file's id." },
+    { JSON_FIELD_AS("filename", struct file_citation, document, file_name_type) },
     { JSON_FIELD("index", struct file_citation, index),
       .description = "The offset of the sentence's end in the text, in characters." },
 };
@@ -75,7 +75,7 @@ static void put_passage(const struct file_search *s, const struct passage *p, st
 {
     (void)buf_append_str(out, out->len == 0 ? PASSAGES_OPENING : "");
     if (!s->is_small) { /* A small model would copy this line. */
-        const struct slice name = store_filename(p->document);
+        const struct slice name = file_name_of(p->document);
         (void)buf_printf(out, "From %.*s:\n", (int)name.len, name.data);
     }
     (void)buf_append_slice(out, p->section);
@@ -111,6 +111,7 @@ static enum shoal_err search(struct file_search *s, struct resource_names texts,
         }
         if (is_new) {
             s->bytes_left -= bytes;
+            s->file_ids[s->passages_len] = hits->list[i].file_id;
             s->passages[s->passages_len++] = *p;
             put_passage(s, p, &text);
         }
@@ -343,16 +344,19 @@ enum shoal_err file_search_advance(struct file_search *s, const struct chat_choi
 
 /* --- citations -------------------------------------------------------------------------------- */
 
-enum shoal_err file_citations_of(const struct chat_completion *c, struct arena *arena,
+enum shoal_err file_citations_of(struct call *call, const struct chat_completion *c,
                                  struct file_citation **out, size_t *len)
 {
-    *out = arena_array(arena, c->annotations_len, sizeof(**out));
+    *out = arena_array(call->arena, c->annotations_len, sizeof(**out));
     TRY_ALLOC(*out);
     for (const struct annotation *a = c->annotations; a < c->annotations + c->annotations_len;
          a++) {
         if (a->number > 0 && c->citations[a->number - 1].document.len > 0) {
-            (*out)[(*len)++] = (struct file_citation){ c->citations[a->number - 1].document,
-                                                       a->end };
+            const struct passage *p = &c->citations[a->number - 1];
+            const struct file_place place = { call->names[0], p->tenant, p->document };
+            struct file_citation cited = { .document = p->document, .index = a->end };
+            TRY(file_id_make(&place, call->arena, &cited.file_id));
+            (*out)[(*len)++] = cited;
         }
     }
     return SHOAL_OK;
@@ -392,7 +396,8 @@ enum shoal_err file_search_cite(struct file_search *s, struct slice text,
             characters += ((unsigned char)text.data[at] & 0xC0U) != 0x80U;
         }
         if (found.finding >= FINDING_PLAUSIBLE) {
-            (*out)[(*len)++] = (struct file_citation){ s->passages[found.passage].document,
+            (*out)[(*len)++] = (struct file_citation){ s->file_ids[found.passage],
+                                                       s->passages[found.passage].document,
                                                        characters };
         }
     }

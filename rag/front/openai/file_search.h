@@ -30,6 +30,7 @@ struct file_search {
     struct store_query query;
     struct chat_message *messages;
     struct passage passages[PASSAGES_MAX]; /* that the model has read */
+    struct slice file_ids[PASSAGES_MAX];
     size_t passages_len;
     size_t bytes_left; /* for passages in the model's context */
     uint32_t calls_left;
@@ -37,7 +38,7 @@ struct file_search {
 };
 
 struct file_citation {
-    struct slice document;
+    struct slice file_id, document;
     uint64_t index; /* the characters up to the end of its sentence */
 };
 
@@ -54,8 +55,8 @@ SHOAL_MUST_CHECK enum shoal_err file_search_advance(struct file_search *s,
 SHOAL_MUST_CHECK enum shoal_err file_search_cite(struct file_search *s, struct slice text,
                                                  struct file_citation **out, size_t *len);
 /* Gives those of a collection's answer. SHOAL_ENOMEM. */
-SHOAL_MUST_CHECK enum shoal_err file_citations_of(const struct chat_completion *c,
-                                                  struct arena *arena, struct file_citation **out,
-                                                  size_t *len);
+SHOAL_MUST_CHECK enum shoal_err file_citations_of(struct call *call,
+                                                  const struct chat_completion *c,
+                                                  struct file_citation **out, size_t *len);
 
 #endif

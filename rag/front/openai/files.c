@@ -1,5 +1,7 @@
-/* The operations of /v1/files keep uploads (rag/background/retention.h) for vector stores. */
+/* The operations of /v1/files keep uploads (rag/background/retention.h) for vector stores. They
+ * also serve the other documents that citations name (document_file.h). */
 #include "rag/background/retention.h"
+#include "rag/front/openai/document_file.h"
 #include "rag/front/openai/store_files.h"
 #include "rag/front/routes.h"
 #include "server/front/http/args.h"
@@ -18,11 +20,12 @@ CONSTANT_TYPE(const_processed, "\"processed\"");
 static const struct json_key file_keys[] = {
     { JSON_FIELD("id", struct retained, id), .description = "The file's id." },
     { JSON_FIELD_BY("object", const_file) },
-    { JSON_FIELD_AS("filename", struct retained, document, store_filename_type) },
+    { JSON_FIELD_AS("filename", struct retained, document, file_name_type) },
     { JSON_FIELD("bytes", struct retained, bytes), .description = "Its size." },
     { JSON_FIELD("purpose", struct retained, purpose), .description = "The value that was given." },
     { JSON_FIELD("created_at", struct retained, created_s), .description = "Seconds since 1970." },
-    { JSON_FIELD("expires_at", struct retained, expires_s), .description = "Seconds since 1970." },
+    { JSON_FIELD_OPT("expires_at", struct retained, expires_s),
+      .description = "Seconds since 1970." },
     { JSON_FIELD_BY("status", const_processed) },
 };
 static const struct json_type file_type = { .name = "UploadedFile",
@@ -83,7 +86,7 @@ enum shoal_err rest_upload_file(struct rest_call *call)
         return err_set(&base->why, SHOAL_EUNSUPPORTED, "uploads; see --keep-uploads");
     }
     TRY(read_form(call, &form));
-    TRY(retention_new_id(base, STORE_FILE_PREFIX, &file.id));
+    TRY(retention_new_id(base, FILE_ID_PREFIX, &file.id));
     char document[DOCUMENT_ID_MAX];
     (void)snprintf(document, sizeof(document), "%s/%.*s", file.id.data, (int)form.file.filename.len,
                    form.file.filename.data);
@@ -144,16 +147,21 @@ const struct handler list_uploads_handler = {
 static enum shoal_err get(struct call *call, const void *request, void *reply)
 {
     (void)request;
-    return retention_get(call, RETAINED_FILE, call->names[0], reply);
+    const struct slice id = call->names[0];
+    return file_id_has_place(id) ? document_file_get(call, id, reply, NULL)
+                                 : retention_get(call, RETAINED_FILE, id, reply);
 }
 
-const struct handler get_upload_handler = { .summary = "Describes an uploaded file.",
+const struct handler get_upload_handler = { .summary = "Describes an upload or a cited document.",
                                             .reply = &file_type,
                                             .run = get };
 
 static enum shoal_err get_content(struct call *call, struct slice *out)
 {
     struct retained file;
+    if (file_id_has_place(call->names[0])) {
+        return document_file_get(call, call->names[0], &file, out);
+    }
     TRY(get(call, NULL, &file));
     return retention_read(call, &file, out);
 }
@@ -163,30 +171,34 @@ enum shoal_err rest_read_upload(struct rest_call *call)
     return rest_send_bytes(call, "application/octet-stream", get_content);
 }
 
-const struct handler read_upload_handler = { .summary = "Downloads an uploaded file.",
+const struct handler read_upload_handler = { .summary = "Downloads an upload or a cited document.",
                                              .reply_media = "application/octet-stream" };
 
 static enum shoal_err delete_upload(struct call *call, const void *request, void *reply)
 {
     struct retained file;
     struct slice key;
-    struct slice store;
     struct json_value v;
     TRY(get(call, request, &file));
+    struct file_place place = { .document = file.document };
+    *(struct resource_deleted *)reply = (struct resource_deleted){ file.id, "file" };
+    if (file_id_has_place(file.id)) {
+        TRY(file_id_read(file.id, call->arena, &place, &call->why));
+        return store_files_remove(call, &place);
+    }
     for (struct json_iter it = json_iter(file.payload); json_next(&it, &key, &v);) {
         const size_t len = strlen(RETAINED_LINK_PREFIX);
         if (key.len > len && memcmp(key.data, RETAINED_LINK_PREFIX, len) == 0 &&
-            json_string(v, &store)) {
-            const enum shoal_err rc = store_files_remove(call, store, file.document);
+            json_string(v, &place.store)) {
+            const enum shoal_err rc = store_files_remove(call, &place);
             TRY(rc == SHOAL_ENOTFOUND ? SHOAL_OK : rc);
         }
     }
-    *(struct resource_deleted *)reply = (struct resource_deleted){ file.id, "file" };
     return retention_delete(call, &file);
 }
 
 const struct handler delete_upload_handler = {
-    .summary = "Deletes an uploaded file, and removes it from all vector stores.",
+    .summary = "Deletes an upload from all vector stores too, or deletes a cited document.",
     .reply = &resource_deleted_type,
     .run = delete_upload,
 };

@@ -2,6 +2,7 @@
 
 #include "base/json/json_literal.h"
 #include "rag/background/retention.h"
+#include "rag/front/openai/file_id.h"
 #include "rag/front/routes.h"
 #include "server/front/http/args.h"
 #include "server/front/v1/typed.h"
@@ -149,14 +150,27 @@ static struct slice digits_of(const struct slice *id)
     return slice_make(id->data + id->len - len, len);
 }
 
+/* An id that tells no time comes first, since a cursor must keep its place when its item is gone.
+ */
 static int oldest_first(const void *a, const void *b)
 {
-    return slice_compare(digits_of(a), digits_of(b));
+    const struct slice *x = a;
+    const struct slice *y = b;
+    if (file_id_has_place(*x) != file_id_has_place(*y)) {
+        return file_id_has_place(*x) ? -1 : 1;
+    }
+    return file_id_has_place(*x) ? slice_compare(*x, *y)
+                                 : slice_compare(digits_of(x), digits_of(y));
 }
 
 static int newest_first(const void *a, const void *b)
 {
-    return slice_compare(digits_of(b), digits_of(a));
+    return oldest_first(b, a);
+}
+
+static bool is_cursor(struct slice id)
+{
+    return id.len == 0 || file_id_has_place(id) || retention_id_time_s(id) > 0;
 }
 
 enum shoal_err resource_page_cut(const struct resource_query *q, size_t size,
@@ -167,8 +181,7 @@ enum shoal_err resource_page_cut(const struct resource_query *q, size_t size,
     char *items = page->items;
     size_t begin = 0;
     size_t end = page->len;
-    if ((q->after.len > 0 && retention_id_time_s(q->after) == 0) ||
-        (q->before.len > 0 && retention_id_time_s(q->before) == 0)) {
+    if (!is_cursor(q->after) || !is_cursor(q->before)) {
         return err_set(why, SHOAL_EINVAL, "after and before must be ids from the list");
     }
     qsort(items, page->len, size, order);

@@ -447,7 +447,7 @@ static void close_message(struct response_run *run, const struct chat_event *eve
     if (run->search != NULL && run->rc == SHOAL_OK) {
         run->rc = file_search_cite(run->search, part->text, &part->citations, &part->citations_len);
     } else if (event->completion->annotations_len > 0 && run->rc == SHOAL_OK) {
-        run->rc = file_citations_of(event->completion, run->call->arena, &part->citations,
+        run->rc = file_citations_of(run->call, event->completion, &part->citations,
                                     &part->citations_len);
     }
     for (size_t i = 0; i < part->citations_len; i++) {

@@ -57,6 +57,12 @@ static enum shoal_err list_files(struct call *call, const void *request, void *r
     TRY(is_of_batch
             ? store_files_read(call, call->names[0], STORE_ONE_BATCH, call->names[1], &files)
             : store_files_read(call, call->names[0], STORE_ALL_FILES, SLICE_LIT(""), &files));
+    if (files.len < files.total) {
+        return err_set(&call->why, SHOAL_EVALIDATION,
+                       "a store of over %d files is not listed here; list the documents of its "
+                       "collection",
+                       STORE_FILES_MAX);
+    }
     for (size_t i = 0; i < files.len; i++) {
         if (q->status == STORE_STATUSES || q->status == files.list[i].status) {
             files.list[page->len++] = files.list[i];
@@ -97,13 +103,13 @@ static enum shoal_err update_file(struct call *call, const void *request, void *
     uint64_t changed = 0;
     TRY(get_file(call, NULL, file));
     file->attributes = ((const struct store_file *)request)->attributes;
-    const struct documents_request change = { .list = &(struct document_in){ .id = file->document },
-                                              .len = 1,
-                                              .metadata = file->attributes.len > 0
-                                                              ? file->attributes
-                                                              : SLICE_LIT("{}"),
-                                              .replaces = true };
-    return subcall_typed(call, "set_metadata", file->store, &change, &changed);
+    const struct documents_request change = {
+        .list = &(struct document_in){ .id = file->place.document },
+        .len = 1,
+        .metadata = file->attributes.len > 0 ? file->attributes : SLICE_LIT("{}"),
+        .replaces = true
+    };
+    return subcall_typed_at(call, "set_metadata", &file->place, &change, &changed);
 }
 
 const struct handler update_store_file_handler = {
@@ -120,7 +126,7 @@ static enum shoal_err remove_file(struct call *call, const void *request, void *
     struct store_file file;
     const enum shoal_err rc = get_file(call, request, &file);
     *out = (struct resource_deleted){ call->names[1], "vector_store.file.deleted" };
-    return rc == SHOAL_OK ? store_files_remove(call, file.store, file.document) : rc;
+    return rc == SHOAL_OK ? store_files_remove(call, &file.place) : rc;
 }
 
 const struct handler remove_store_file_handler = {
@@ -137,10 +143,10 @@ static enum shoal_err read_file(struct call *call, const void *request, void *re
         return SHOAL_OK;
     }
     SCOPED(buf_release) struct buf text = buf_make(call->arena->max);
-    struct reading_query q = { .document = file.document, .limit = READING_BYTES_MAX };
+    struct reading_query q = { .document = file.place.document, .limit = READING_BYTES_MAX };
     do {
         struct document_reading page = { .is_partial = false };
-        TRY(subcall_typed(call, "read", file.store, &q, &page));
+        TRY(subcall_typed_at(call, "read", &file.place, &q, &page));
         (void)buf_append_slice(&text, page.text);
         q.offset = page.next;
     } while (q.offset.len > 0 && buf_append_char(&text, '\n') == SHOAL_OK);

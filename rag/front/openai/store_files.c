@@ -6,6 +6,7 @@
 #include "rag/background/retention.h"
 #include "rag/front/openai/subcall.h"
 #include "rag/ingest/documents.h"
+#include "rag/ingest/documents_head.h"
 #include "rag/ingest/documents_named.h"
 #include "rag/payload_index.h"
 #include "server/documents/payload.h"
@@ -21,38 +22,6 @@
 #define WORDS_OF(tokens) ((tokens)*5 / 7)
 
 /* --- JSON ------------------------------------------------------------------------------------- */
-
-/* A document that came another way is its own id and name. */
-static struct slice file_id_of(struct slice document)
-{
-    const struct slice id = { document.data, strlen(STORE_FILE_PREFIX) + RETAINED_ID_DIGITS };
-    const bool is_upload = document.len > id.len && document.data[id.len] == '/' &&
-                           memcmp(id.data, STORE_FILE_PREFIX, strlen(STORE_FILE_PREFIX)) == 0;
-    return is_upload ? id : document;
-}
-
-struct slice store_filename(struct slice document)
-{
-    const size_t len = file_id_of(document).len + 1;
-    return len > document.len ? document : slice_make(document.data + len, document.len - len);
-}
-
-static void write_file_id(struct json_writer *w, const void *document)
-{
-    json_put_string(w, file_id_of(*(const struct slice *)document));
-}
-
-static void write_filename(struct json_writer *w, const void *document)
-{
-    json_put_string(w, store_filename(*(const struct slice *)document));
-}
-
-const struct json_type store_file_id_type = { .schema = "{\"type\":\"string\"}",
-                                              .write = write_file_id,
-                                              .description = "The id of the file or document." };
-const struct json_type store_filename_type = { .schema = "{\"type\":\"string\"}",
-                                               .write = write_filename,
-                                               .description = "The file's name." };
 
 static const struct json_key size_keys[] = {
     { JSON_FIELD("max_chunk_size_tokens", struct store_chunking, tokens), .min = 100, .max = 4096,
@@ -104,7 +73,8 @@ const struct json_type store_status_type = { .words = JSON_NAMES("in_progress", 
 static const struct json_key file_keys[] = {
     { JSON_FIELD("id", struct store_file, id), .description = "The file's id." },
     { JSON_FIELD_BY("object", const_store_file) },
-    { JSON_FIELD("vector_store_id", struct store_file, store), .description = "The store's id." },
+    { JSON_FIELD("vector_store_id", struct store_file, place.store),
+      .description = "The store's id." },
     { JSON_FIELD("created_at", struct store_file, created_s),
       .description = "Seconds since 1970." },
     { JSON_FIELD("usage_bytes", struct store_file, bytes), .description = "The file's size." },
@@ -144,7 +114,7 @@ static const struct json_key note_keys[] = {
 static const struct json_type note_type = { JSON_OBJECT_TYPE(struct store_file, note_keys) };
 
 static const struct json_key head_keys[] = {
-    { JSON_FIELD(PAYLOAD_DOCUMENT, struct store_file, document) },
+    { JSON_FIELD(PAYLOAD_DOCUMENT, struct store_file, place.document) },
     { JSON_FIELD("size", struct store_file, bytes) },
     { JSON_FIELD_AS("metadata", struct store_file, attributes, json_raw_type) },
     { JSON_FIELD_AS("warnings", struct store_file, warnings, json_raw_type) },
@@ -156,6 +126,7 @@ static const struct json_type head_type = { JSON_OBJECT_TYPE(struct store_file, 
 struct store_listing {
     enum store_selection selection;
     struct slice id;
+    struct file_place place; /* has a document if the id names one that is no upload */
     struct store_files *out;
 };
 
@@ -167,8 +138,9 @@ static enum shoal_err filter_heads(struct call *sub, enum store_selection select
     const struct slice key = selection == STORE_ONE_BATCH ? SLICE_LIT("original.batch")
                                                           : SLICE_LIT("original.openai_file");
     const struct filter *parts[] = { NULL, NULL };
-    if (filter_has_value(key, &value, 1, selection == STORE_ALL_FILES, sub->arena, &parts[0],
-                         NULL) != SHOAL_OK ||
+    if ((selection != STORE_ALL_FILES &&
+         filter_has_value(key, &value, 1, selection == STORE_ALL_UPLOADS, sub->arena, &parts[0],
+                          NULL) != SHOAL_OK) ||
         (collection_owner(sub->part).len == 0 &&
          filter_is_absent(SLICE_LIT(TENANT_MEMBER), sub->arena, &parts[1], NULL) != SHOAL_OK) ||
         filter_all(parts, 2, sub->arena, out) != SHOAL_OK) {
@@ -177,21 +149,31 @@ static enum shoal_err filter_heads(struct call *sub, enum store_selection select
     return documents_beginnings(*out, sub->arena, out);
 }
 
+static enum shoal_err take_creation(struct call *sub, struct slice payload, struct store_file *f)
+{
+    SCOPED(arena_release) struct arena scratch = arena_make(sub->arena->max);
+    struct documents_head head = { .version = 0 };
+    TRY(documents_head_read(payload, &scratch, &head));
+    f->created_s = (uint64_t)head.created_us / 1000000;
+    return SHOAL_OK;
+}
+
 /* Appends the file that the payload of a document's first passage describes. */
 static enum shoal_err read_head(struct call *sub, struct slice payload, struct buf *files)
 {
     SCOPED(json_free) struct json_doc *doc = NULL;
-    struct store_file f = { .store = sub->names[0],
-                            .document = SLICE_LIT(""),
+    struct store_file f = { .place = { sub->names[0], sub->options.tenant, SLICE_LIT("") },
                             .status = STORE_COMPLETED };
     TRY(json_parse(payload, &doc, &sub->why));
     const struct json_value head = json_root(doc);
     struct json_value v = head;
     TRY(json_decode(&head_type, head, sub->arena, &f, &sub->why));
-    if (!json_get(head, "original", &v) || json_kind(v) == JSON_OBJECT) {
+    if (!file_is_upload(f.place.document)) {
+        TRY(take_creation(sub, payload, &f));
+    } else if (json_get(head, "original", &v) && json_kind(v) == JSON_OBJECT) {
         TRY(json_decode(&note_type, v, sub->arena, &f, &sub->why));
     }
-    f.id = file_id_of(f.document);
+    TRY(file_id_make(&f.place, sub->arena, &f.id));
     f.chunking.is_static = f.chunking.tokens > 0;
     if (json_string_or(head, PAYLOAD_TEXT, "").len == 0) {
         f.status = f.is_cancelled ? STORE_CANCELLED : STORE_FAILED;
@@ -228,60 +210,108 @@ static enum shoal_err read_heads(struct call *sub, const struct filter *heads, s
 
 static int by_document(const void *a, const void *b)
 {
-    return slice_compare(((const struct store_file *)a)->document,
-                         ((const struct store_file *)b)->document);
+    return slice_compare(((const struct store_file *)a)->place.document,
+                         ((const struct store_file *)b)->place.document);
+}
+
+/* Finds the documents that have a passage in the backlog, and what delays them. */
+static enum shoal_err find_pending(struct call *sub, struct query_facets *out,
+                                   struct slice *problem)
+{
+    struct query_facet q = { .key = SLICE_LIT(PAYLOAD_DOCUMENT), .limit = OP_POINTS_MAX };
+    struct backlog_status backlog;
+    TRY(backlog_status(sub->gateway, sub->part, &sub->ctx, &backlog));
+    TRY(backlog_filter(sub->arena, &q.filter));
+    *out = (struct query_facets){ .len = 0 };
+    *problem = backlog.problem;
+    return backlog.pending == 0 && backlog.problem.len == 0
+               ? SHOAL_OK
+               : query_facet(sub->part, &sub->ctx, &q, out, &sub->why);
 }
 
 static enum shoal_err mark_pending(struct call *sub, struct store_files *files)
 {
-    struct query_facet q = { .key = SLICE_LIT(PAYLOAD_DOCUMENT), .limit = OP_POINTS_MAX };
     struct query_facets pending;
-    struct backlog_status backlog;
-    if (backlog_status(sub->gateway, sub->part, &sub->ctx, &backlog) != SHOAL_OK ||
-        backlog_filter(sub->arena, &q.filter) != SHOAL_OK) {
-        return SHOAL_ENOMEM;
-    }
-    if (backlog.pending == 0 && backlog.problem.len == 0) {
-        return SHOAL_OK;
-    }
-    const enum shoal_err rc = query_facet(sub->part, &sub->ctx, &q, &pending, &sub->why);
+    struct slice problem;
+    TRY(find_pending(sub, &pending, &problem));
     qsort(files->list, files->len, sizeof(*files->list), by_document);
-    for (size_t i = 0; rc == SHOAL_OK && i < pending.len; i++) {
-        const struct store_file key = { .document = pending.hits[i].value.text };
+    for (size_t i = 0; i < pending.len; i++) {
+        const struct store_file key = { .place.document = pending.hits[i].value.text };
         struct store_file *f = bsearch(&key, files->list, files->len, sizeof(key), by_document);
         if (f != NULL && f->status == STORE_COMPLETED) {
             f->status = STORE_RUNS;
-            f->code = backlog.problem.len > 0 ? SLICE_LIT("server_error") : f->code;
-            f->message = backlog.problem;
+            f->code = problem.len > 0 ? SLICE_LIT("server_error") : f->code;
+            f->message = problem;
         }
     }
-    return rc;
+    return SHOAL_OK;
+}
+
+static enum shoal_err take_files(struct call *sub, const struct buf *files, struct store_files *out)
+{
+    *out = (struct store_files){ .len = files->len / sizeof(*out->list) };
+    out->list = (void *)arena_strndup(sub->arena, files->len > 0 ? files->data : "", files->len);
+    TRY_ALLOC(out->list);
+    TRY(out->len > 0 ? mark_pending(sub, out) : SHOAL_OK);
+    for (; out->total < out->len; out->total++) {
+        out->counts[out->list[out->total].status]++;
+        out->bytes += out->list[out->total].bytes;
+    }
+    return SHOAL_OK;
+}
+
+static enum shoal_err count_files(struct call *sub, uint64_t total, struct store_files *out)
+{
+    struct query_facets pending;
+    struct slice problem;
+    TRY(find_pending(sub, &pending, &problem));
+    *out = (struct store_files){ .total = total };
+    out->counts[STORE_RUNS] = pending.len < total ? pending.len : total;
+    out->counts[STORE_COMPLETED] = total - out->counts[STORE_RUNS];
+    return SHOAL_OK;
 }
 
 static enum shoal_err list_files(struct call *sub, void *arg)
 {
     const struct store_listing *l = arg;
     const struct filter *heads = NULL;
+    uint64_t total = 0;
     SCOPED(buf_release) struct buf files = buf_make(sub->arena->max);
     TRY(filter_heads(sub, l->selection, l->id, &heads));
+    if (l->selection == STORE_ALL_FILES) {
+        TRY(query_count(sub->part, &sub->ctx, heads, &total, &sub->why));
+    }
+    if (total > STORE_FILES_MAX) {
+        return count_files(sub, total, l->out);
+    }
     TRY(read_heads(sub, heads, &files));
-    l->out->len = files.len / sizeof(*l->out->list);
-    l->out->list = (void *)arena_strndup(sub->arena, files.len > 0 ? files.data : "", files.len);
-    TRY_ALLOC(l->out->list);
-    return l->out->len > 0 ? mark_pending(sub, l->out) : SHOAL_OK;
+    return take_files(sub, &files, l->out);
+}
+
+static enum shoal_err fetch_file(struct call *sub, void *arg)
+{
+    const struct store_listing *l = arg;
+    struct documents_head head;
+    SCOPED(buf_release) struct buf files = buf_make(sub->arena->max);
+    TRY(documents_head_fetch(sub->part, &sub->ctx, &l->place.document, 1, &head, &sub->why));
+    TRY(head.is_there ? read_head(sub, head.payload, &files) : SHOAL_OK);
+    return take_files(sub, &files, l->out);
 }
 
 enum shoal_err store_files_read(struct call *call, struct slice store,
                                 enum store_selection selection, struct slice id,
                                 struct store_files *out)
 {
-    struct store_listing listing = { selection, id, out };
+    struct store_listing l = { .selection = selection, .id = id, .out = out };
     struct http_response *res = ((struct rest_call *)call)->res;
     *out = (struct store_files){ .len = 0 };
-    TRY(subcall_run(call, "list_documents", store, list_files, &listing));
-    for (; out->total < out->len; out->total++) {
-        out->counts[out->list[out->total].status]++;
-        out->bytes += out->list[out->total].bytes;
+    if (selection != STORE_ONE_FILE || !file_id_has_place(id)) {
+        TRY(subcall_run(call, "list_documents", store, list_files, &l));
+    } else {
+        TRY(file_id_read(id, call->arena, &l.place, &call->why));
+        if (slice_equal(l.place.store, store)) {
+            TRY(subcall_run_at(call, "list_documents", &l.place, fetch_file, &l));
+        }
     }
     if (selection != STORE_ALL_FILES && out->counts[STORE_RUNS] > 0 && res != NULL) {
         http_response_field(res, "OpenAI-Poll-After-Ms", POLL_AFTER_MS);
@@ -298,8 +328,8 @@ static enum shoal_err put(struct call *call, const struct store_file *f, struct 
                           struct document_outcome *refusal)
 {
     struct document_in d = {
-        .id = f->document,
-        .name = store_filename(f->document),
+        .id = f->place.document,
+        .name = file_name_of(f->place.document),
         .metadata = f->attributes,
         .drops_file_metadata = true,
         .may_be_empty = true,
@@ -315,7 +345,7 @@ static enum shoal_err put(struct call *call, const struct store_file *f, struct 
         .list = &d, .len = 1, .skip_errors = refusal != NULL, .defers = true
     };
     struct documents_stored stored = { .len = 0 };
-    TRY(subcall_typed(call, "put_documents", f->store, &request, &stored));
+    TRY(subcall_typed_at(call, "put_documents", &f->place, &request, &stored));
     if (refusal != NULL) {
         *refusal = stored.list[0];
     }
@@ -345,8 +375,7 @@ static enum shoal_err add(struct call *call, const struct retained_link *store,
     TRY(retention_get(call, RETAINED_FILE, file.id, &upload));
     TRY(retention_link(call, &upload, store));
     TRY(retention_read(call, &upload, &bytes));
-    file.store = store->name;
-    file.document = upload.document;
+    file.place = (struct file_place){ .store = store->name, .document = upload.document };
     file.created_s = retention_now_s(call);
     TRY(put(call, &file, bytes, &outcome));
     if (outcome.error == NULL) {
@@ -368,7 +397,7 @@ static enum shoal_err prepare_addition(struct call *sub, void *arg)
     const struct filter *heads = NULL;
     const char *name = arena_strndup(sub->arena, sub->part->name, strlen(sub->part->name));
     uint64_t count = 0;
-    if (name == NULL || filter_heads(sub, STORE_ALL_FILES, SLICE_LIT(""), &heads) != SHOAL_OK) {
+    if (name == NULL || filter_heads(sub, STORE_ALL_UPLOADS, SLICE_LIT(""), &heads) != SHOAL_OK) {
         return SHOAL_ENOMEM;
     }
     a->link.target = slice_from_str(name);
@@ -418,6 +447,11 @@ enum shoal_err store_files_check(struct call *call, const struct store_files *fi
 {
     struct retained upload;
     for (size_t i = 0; i < files->len; i++) {
+        if (file_id_has_place(files->list[i].id)) { /* A copy would lose its readers and zones. */
+            return err_set(&call->why, SHOAL_EINVAL,
+                           "file_id: only an upload can be added, and this is a document of a "
+                           "collection; search that collection as a further store");
+        }
         TRY(retention_get(call, RETAINED_FILE, files->list[i].id, &upload));
     }
     return SHOAL_OK;
@@ -430,10 +464,10 @@ enum shoal_err store_files_cancel(struct call *call, const struct store_file *fi
     return put(call, &cancelled, SLICE_LIT(""), NULL);
 }
 
-enum shoal_err store_files_remove(struct call *call, struct slice store, struct slice document)
+enum shoal_err store_files_remove(struct call *call, const struct file_place *place)
 {
-    const struct document_in d = { .id = document };
+    const struct document_in d = { .id = place->document };
     const struct documents_request request = { .list = &d, .len = 1 };
     uint64_t deleted = 0;
-    return subcall_typed(call, "delete_documents", store, &request, &deleted);
+    return subcall_typed_at(call, "delete_documents", place, &request, &deleted);
 }

@@ -1,4 +1,5 @@
 /* The files of a vector store are documents of its collection, and nothing else records them.
+ * That of an upload has:
  *
  *     id         the file's id, "/" and its name
  *     metadata   its attributes
@@ -12,10 +13,10 @@
 #ifndef SHOAL_RAG_FRONT_OPENAI_STORE_FILES_H
 #define SHOAL_RAG_FRONT_OPENAI_STORE_FILES_H
 
+#include "rag/front/openai/file_id.h"
 #include "rag/front/openai/resource.h"
 
-#define STORE_FILE_PREFIX "file-"
-/* A list reads all files of its store. */
+/* A list reads all files of its store. So many may be uploads, and so many are listed. */
 #define STORE_FILES_MAX 10000
 #define STORE_BATCH_MAX 2000
 
@@ -33,7 +34,7 @@ struct store_file {
     struct store_chunking chunking;
     struct slice batch; /* may be empty */
 
-    struct slice store, document;
+    struct file_place place;
     uint64_t created_s, bytes;
     enum store_status status;
     bool is_cancelled;          /* as its document notes */
@@ -49,17 +50,15 @@ struct store_files {
 
 extern const struct json_type store_file_type, store_status_type, store_chunking_type;
 extern const struct json_type store_counts_type; /* a struct store_files */
-/* These write a document's id as the id and as the name of its file. */
-extern const struct json_type store_file_id_type, store_filename_type;
-struct slice store_filename(struct slice document);
 
 json_take_fn store_take_chunking;
 #define CHUNKING_KEY(s, member) \
     JSON_FIELD_AS("chunking_strategy", s, member, store_chunking_type), .take = store_take_chunking
 
-enum store_selection { STORE_ALL_FILES, STORE_ONE_FILE, STORE_ONE_BATCH };
+enum store_selection { STORE_ALL_FILES, STORE_ALL_UPLOADS, STORE_ONE_FILE, STORE_ONE_BATCH };
 
-/* Reads the files that the caller may see. SHOAL_ENOTFOUND: no file or batch has the id. */
+/* Reads the files that the caller may see. More than STORE_FILES_MAX are only counted, and their
+ * bytes are not. SHOAL_ENOTFOUND: no file or batch has the id. */
 SHOAL_MUST_CHECK enum shoal_err store_files_read(struct call *call, struct slice store,
                                                  enum store_selection selection, struct slice id,
                                                  struct store_files *out);
@@ -76,7 +75,7 @@ SHOAL_MUST_CHECK enum shoal_err store_files_add(struct call *call, struct slice 
                                                 const struct store_files *files);
 SHOAL_MUST_CHECK enum shoal_err store_files_cancel(struct call *call,
                                                    const struct store_file *file);
-SHOAL_MUST_CHECK enum shoal_err store_files_remove(struct call *call, struct slice store,
-                                                   struct slice document);
+SHOAL_MUST_CHECK enum shoal_err store_files_remove(struct call *call,
+                                                   const struct file_place *place);
 
 #endif

@@ -219,7 +219,9 @@ static enum shoal_err look_up(struct call *sub, void *arg)
     TRY(sub->operation->handler->run(sub, &l->passages, found));
     for (size_t i = 0; i < found->len && found->list[i].relevance >= l->query->threshold; i++) {
         struct store_hit hit = { .passage = found->list[i], .store = sub->names[0] };
+        const struct file_place place = { hit.store, hit.passage.tenant, hit.passage.document };
         struct json_value v;
+        TRY(file_id_make(&place, sub->arena, &hit.file_id));
         if (hit.passage.metadata.len > 0) {
             TRY(request_parse(sub, hit.passage.metadata, &v));
             TRY(JSON_BUILD_IN(sub->arena, &hit.attributes, KV_BY(NULL, put_attributes, &v)));
@@ -268,8 +270,8 @@ enum shoal_err store_search(struct call *call, const struct store_query *query,
 /* --- the operation ---------------------------------------------------------------------------- */
 
 const struct json_type store_hit_type = { JSON_MEMBERS(
-    { JSON_FIELD_AS("file_id", struct store_hit, passage.document, store_file_id_type) },
-    { JSON_FIELD_AS("filename", struct store_hit, passage.document, store_filename_type) },
+    { JSON_FIELD("file_id", struct store_hit, file_id), .description = "The file's id." },
+    { JSON_FIELD_AS("filename", struct store_hit, passage.document, file_name_type) },
     { JSON_FIELD("score", struct store_hit, passage.relevance),
       .description = "How well it matches the query, from 0 to 1." },
     { JSON_FIELD_AS("attributes", struct store_hit, attributes, resource_map_type) }) };

@@ -24,7 +24,7 @@ struct store_query {
 
 struct store_hit {
     struct passage passage;
-    struct slice store;
+    struct slice store, file_id;
     struct slice attributes; /* a map (resource.h) */
 };
 

@@ -5,6 +5,7 @@
 
 struct subcall {
     struct rest_call rest;
+    struct slice tenant;
     subcall_fn *work;
     const void *request;
     void *arg; /* of the work, or else the reply */
@@ -41,7 +42,7 @@ static enum shoal_err run(struct call *call, const char *operation, struct slice
     sub->names[0] = collection;
     sub->caller = call->caller;
     sub->peer = call->peer;
-    sub->options = (struct call_options){ .latest = true, .wait = true };
+    sub->options = (struct call_options){ .latest = true, .wait = true, .tenant = s->tenant };
     sub->ctx.trace_id = call->ctx.trace_id;
     sub->ctx.flow = call->ctx.flow;
     sub->ctx.used = &used;
@@ -85,6 +86,20 @@ enum shoal_err subcall_typed(struct call *call, const char *operation, struct sl
 {
     struct subcall s = { .request = request, .arg = reply };
     return run(call, operation, collection, work_in_collection, &s);
+}
+
+enum shoal_err subcall_run_at(struct call *call, const char *operation,
+                              const struct file_place *place, subcall_fn *work, void *arg)
+{
+    struct subcall s = { .tenant = place->tenant, .work = work, .arg = arg };
+    return run(call, operation, place->store, work_in_collection, &s);
+}
+
+enum shoal_err subcall_typed_at(struct call *call, const char *operation,
+                                const struct file_place *place, const void *request, void *reply)
+{
+    struct subcall s = { .tenant = place->tenant, .request = request, .arg = reply };
+    return run(call, operation, place->store, work_in_collection, &s);
 }
 
 enum shoal_err subcall_json(struct call *call, const char *operation, struct slice collection,

@@ -7,6 +7,7 @@
 #ifndef SHOAL_RAG_FRONT_OPENAI_SUBCALL_H
 #define SHOAL_RAG_FRONT_OPENAI_SUBCALL_H
 
+#include "rag/front/openai/file_id.h"
 #include "server/service/call.h"
 
 /* sub->part is the caller's part of the collection. The work may be run again. */
@@ -18,6 +19,13 @@ SHOAL_MUST_CHECK enum shoal_err subcall_run(struct call *call, const char *opera
 SHOAL_MUST_CHECK enum shoal_err subcall_typed(struct call *call, const char *operation,
                                               struct slice collection, const void *request,
                                               void *reply);
+/* These two do the same in the place's store, and for its tenant if it has one. */
+SHOAL_MUST_CHECK enum shoal_err subcall_run_at(struct call *call, const char *operation,
+                                               const struct file_place *place, subcall_fn *work,
+                                               void *arg);
+SHOAL_MUST_CHECK enum shoal_err subcall_typed_at(struct call *call, const char *operation,
+                                                 const struct file_place *place,
+                                                 const void *request, void *reply);
 /* Sends a body, which may be empty, through the operation's route. */
 SHOAL_MUST_CHECK enum shoal_err subcall_json(struct call *call, const char *operation,
                                              struct slice collection, struct slice body);
