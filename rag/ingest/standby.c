@@ -144,6 +144,43 @@ enum shoal_err standby_status(struct gateway *g, struct slice name, const struct
     return SHOAL_OK;
 }
 
+enum shoal_err standby_choose(const struct collection *c, const struct query_context *ctx,
+                              struct slice embedder, const struct collection **out,
+                              struct errbuf *why)
+{
+    struct collection *view = arena_array(ctx->arena, 1, sizeof(*view));
+    uint64_t lacking = 0;
+    TRY_ALLOC(view);
+    const bool has_standby = collection_view_standby(c, view);
+    const bool is_active = slice_is(embedder, c->embedder);
+    const bool is_standby = has_standby &&
+                            (slice_is(embedder, view->embedder) || slice_is(embedder, "standby"));
+    if (is_active && is_standby) {
+        return err_set(why, SHOAL_EINVAL,
+                       "embedder: both embedders of the collection are %s; name none, or "
+                       "\"standby\"",
+                       c->embedder);
+    }
+    if (!is_active && !is_standby) {
+        return err_set(why, SHOAL_EINVAL,
+                       "embedder: the collection has no vectors of %.*s; its embedder is %s, and "
+                       "its standby is %s",
+                       (int)embedder.len, embedder.data,
+                       c->embedder[0] != '\0' ? c->embedder : "none",
+                       has_standby ? view->embedder : "none (`shoal embedder start` adds one)");
+    }
+    TRY(is_active ? SHOAL_OK
+                  : count(c, ctx, WHERE_ALL(ONLY_ACTIVE, WHERE_NONE(NO_TEXT)), &lacking, why));
+    if (lacking > 0) {
+        return err_set(why, SHOAL_EEXISTS,
+                       "embedder: %" PRIu64 " passage%s no vector of %s yet; `shoal embedder wait` "
+                       "waits for them",
+                       lacking, lacking == 1 ? " has" : "s have", view->embedder);
+    }
+    *out = is_active ? c : view;
+    return SHOAL_OK;
+}
+
 /* --- changes of the settings ------------------------------------------------------------------ */
 
 /* Has the record printed with the members that it has now. */

@@ -65,6 +65,14 @@ SHOAL_MUST_CHECK enum shoal_err standby_status(struct gateway *g, struct slice n
                                                const struct query_context *ctx,
                                                struct standby_status *out, struct errbuf *why);
 
+/* Gives the collection as a search with this embedder sees it: `c` itself, or its standby's view
+ * in the arena. "standby" names the standby too. SHOAL_EINVAL: the collection has no such embedder,
+ * or two. SHOAL_EEXISTS: passages of `c` lack the standby's vector. */
+SHOAL_MUST_CHECK enum shoal_err standby_choose(const struct collection *c,
+                                               const struct query_context *ctx,
+                                               struct slice embedder, const struct collection **out,
+                                               struct errbuf *why);
+
 /* Returns the filter of the points that count as `missing`. SHOAL_ENOMEM. */
 SHOAL_MUST_CHECK enum shoal_err standby_filter_missing(struct arena *arena,
                                                        const struct filter **out);

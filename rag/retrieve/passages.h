@@ -145,6 +145,7 @@ struct passages_query {
     enum passages_rerank rerank;
     struct passages_tuning tuning;
     struct passages_budget budget;
+    struct slice embedder;   /* The service chooses the collection's view by it; may be empty. */
     bool compares_relevance; /* The caller has a threshold, or merges several searches. */
     bool explains;           /* The passages show their signals. */
     bool highlights;         /* The service gives each passage its excerpt. */

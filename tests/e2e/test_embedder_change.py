@@ -110,6 +110,35 @@ def server(running):
     return running[1]
 
 
+def test_a_request_may_use_the_standby_once_it_has_all_vectors(provider, server):
+    def send(route, embedder):
+        body = {"question" if route == "ask" else "text": "thing3x lies", "embedder": embedder}
+        return server.call("POST", f"{notes.path}/{route}", body)
+
+    def hold(body):
+        if body["model"] == "new-embed" and any("place" in text for text in body["input"]):
+            released.wait()
+
+    notes = Notes(server, "tried").make(5, shard_number=2)
+    refused(send("search", "new-embed"), 400, "its embedder is old-embed, and its standby is none")
+    released = threading.Event()
+    provider.before = hold
+    try:
+        notes.do("start", model="new-embed")
+        for route in "search", "context", "ask":
+            refused(send(route, "new-embed"), 409, "5 passages have no vector of new-embed")
+    finally:
+        released.set()
+    notes.wait()
+    refused(send("search", "twin-embed"), 400, "its standby is new-embed")
+    names = {"old-embed": "old-embed", "new-embed": "new-embed", "standby": "new-embed"}
+    for route, (name, model) in itertools.product(("search", "context", "ask"), names.items()):
+        best = send(route, name)[1]["result"]["passages"][0]
+        cosine = math.sumprod(vector_of(model, "thing3x lies"), vector_of(model, text_of(3)))
+        assert best["document"] == "3" and best["score"] == pytest.approx(cosine, abs=1e-5)
+    assert notes.status()["embedder"] == "old-embed"
+
+
 def test_the_command_line_changes_the_embedder_and_goes_back(server):
     def shoal(*words):
         command = [BIN / "shoal", "--url", f"http://{server.http}", "embedder", *words]

@@ -7,6 +7,7 @@
 #include "base/scope.h"
 #include "rag/answer/prompt.h"
 #include "rag/context/context.h"
+#include "rag/ingest/standby.h"
 #include "rag/parts.h"
 #include "rag/retrieve/excerpt.h"
 #include "rag/retrieve/passage_metadata.h"
@@ -48,6 +49,11 @@ static enum shoal_err hold_to_strict_mode(struct call *call, uint32_t limit,
 #define RECENCY_KEY(s, recency)                         \
     JSON_FIELD_AS("recency", s, recency, recency_type), \
         .if_empty = JSON_LEFT_OUT, .description = "Prefers newer passages among those that fit."
+#define EMBEDDER_KEY(s, member)                                                     \
+    JSON_FIELD_OPT("embedder", s, member),                                          \
+        .description =                                                              \
+            "Whose vectors are searched: the collection's embedder by default, or " \
+            "its standby, by name or as `standby`, once that has embedded all passages."
 #define HIGHLIGHT_KEY(s, member) \
     JSON_FIELD_OPT("highlight", s, member), .description = "Adds an `excerpt` to each passage."
 
@@ -99,6 +105,14 @@ static enum shoal_err choose_fields(struct call *call, struct slice *fields)
     return rc == SHOAL_OK ? rc : err_at(&call->why, rc, "the collection's show_metadata");
 }
 
+/* The rest of the call, and the tools of an answer, then see this embedder's vectors. */
+static enum shoal_err choose_embedder(struct call *call, struct slice embedder)
+{
+    return embedder.len == 0
+               ? SHOAL_OK
+               : standby_choose(call->part, &call->ctx, embedder, &call->part, &call->why);
+}
+
 /* --- search_passages -------------------------------------------------------------------------- */
 
 /* Clients of this operation know its refusals without the kind of value that was given instead. */
@@ -147,6 +161,7 @@ static const struct json_key search_keys[] = {
     { DEPTH_KEY(struct passages_query, tuning.rerank_depth) },
     { WEIGHTS_KEY(struct passages_query, tuning) },
     { RECENCY_KEY(struct passages_query, tuning.recency) },
+    { EMBEDDER_KEY(struct passages_query, embedder) },
     { JSON_FIELD_OPT("explain", struct passages_query, explains),
       .description = "Adds `signals` to each passage." },
     { HIGHLIGHT_KEY(struct passages_query, highlights) },
@@ -176,6 +191,7 @@ static enum shoal_err search_passages(struct call *call, const void *request, vo
         return err_set(&call->why, SHOAL_EVALIDATION,
                        "rerank_depth: cannot be given if rerank is false");
     }
+    TRY(choose_embedder(call, q->embedder));
     TRY(hold_to_strict_mode(call, q->is_unlimited ? 1 : q->limit, q->filter));
     TRY(q->takes_any_field ? SHOAL_OK : known_fields_check(call, q->filter));
     TRY(known_fields_check_recency(call, &q->tuning.recency));
@@ -237,6 +253,7 @@ static const struct json_key context_keys[] = {
     { DEPTH_KEY(struct context_request, search.tuning.rerank_depth) },
     { WEIGHTS_KEY(struct context_request, search.tuning) },
     { RECENCY_KEY(struct context_request, search.tuning.recency) },
+    { EMBEDDER_KEY(struct context_request, search.embedder) },
     { SHOW_KEY(struct context_request, show_metadata) },
     { REQUEST_SHARD_KEY },
 };
@@ -495,6 +512,7 @@ enum shoal_err service_ask(struct call *call, const struct ask_request *request,
 
 struct ask_body {
     struct ask_request ask;
+    struct slice embedder;
     bool stream;
 };
 
@@ -605,6 +623,7 @@ static const struct json_key ask_keys[] = {
     { DEPTH_KEY(struct ask_body, ask.tuning.rerank_depth) },
     { WEIGHTS_KEY(struct ask_body, ask.tuning) },
     { RECENCY_KEY(struct ask_body, ask.tuning.recency) },
+    { EMBEDDER_KEY(struct ask_body, embedder) },
     { HIGHLIGHT_KEY(struct ask_body, ask.highlights) },
     { SHOW_KEY(struct ask_body, ask.show_metadata) },
     { JSON_FIELD("temperature", struct ask_body, ask.temperature), .take = take_temperature,
@@ -648,6 +667,7 @@ static enum shoal_err ask(struct call *call, const void *request, void *reply)
     const struct ask_body *body = request;
     struct emitter e = { .call = call, .answer = reply };
     const bool streams = body->stream || call->wants_events;
+    TRY(choose_embedder(call, body->embedder));
     const enum shoal_err rc = service_ask(call, &body->ask, streams ? emit : NULL, &e, reply);
     return e.rc != SHOAL_OK && e.rc != SHOAL_ECANCELED ? e.rc : rc;
 }
