@@ -1,8 +1,10 @@
 #include "client/cli/arguments.h"
 
+#include "base/scan.h"
 #include "client/cli/commands.h"
 #include "client/cli/core/options.h"
 #include "client/cli/help.h"
+#include "client/cli/option_use.h"
 
 #include <string.h>
 #include <unistd.h>
@@ -15,51 +17,6 @@ bool arguments_is_one_of(const char *word, const char *const *list)
         list++;
     }
     return *list != NULL;
-}
-
-static int check_flag(const struct config_option *option, const char *const *words, size_t len)
-{
-    const struct cli_command *command = cli_find_command(words[0]);
-    if (command != NULL && command->lacks != NULL) {
-        return cli_lack(command->lacks);
-    }
-    const bool takes_folder = command != NULL && command->takes_folder;
-    const bool is_on_folder = IS_ONE_OF(words[0], "folders", "forget") ||
-                              (takes_folder && len > 1 && folder_is_path(words[1]));
-    const bool is_allowed = help_allows(option, words, len);
-    const bool is_unused = is_on_folder ? !is_allowed || IS_ONE_OF(option->key, "url", "key",
-                                                                   "api-key", "tenant", "shard-key")
-                                        : takes_folder &&
-                                              (IS_ONE_OF(option->key, "include", "exclude") ||
-                                               (!is_allowed && IS_ONE_OF(option->key, "filter")));
-    /* Scripts give all their commands the same options. Only one that should restrict what is shown
-     * or erased is not safe to ignore. */
-    const bool is_refused = is_unused &&
-                            (!takes_folder || IS_ONE_OF(option->key, "include", "exclude", "filter",
-                                                        "tenant", "shard-key", "readers"));
-    if (is_unused) {
-        cli_notef("--%s does not apply to `shoal %s` on a %s%s; see `shoal help %s`", option->key,
-                  words[0], is_on_folder ? "folder" : "collection",
-                  is_refused ? "" : ", and is ignored", words[0]);
-    }
-    return is_refused ? CLI_USAGE : CLI_OK;
-}
-
-int arguments_check(int argc, char **argv)
-{
-    SCOPED(config_free) struct config *flags = NULL;
-    const char *const *words = NULL;
-    if (config_new(cli_options, cli_options_len, "", &flags) != SHOAL_OK ||
-        config_load_args(flags, argc, argv, NULL) != SHOAL_OK) {
-        return cli_fail(err_text(SHOAL_ENOMEM)); /* They were parsed before. */
-    }
-    const size_t len = config_args(flags, &words);
-    for (size_t i = 0; len > 0 && i < cli_options_len; i++) {
-        if (config_is_set(flags, cli_options[i].key)) {
-            CLI_TRY(check_flag(&cli_options[i], words, len));
-        }
-    }
-    return CLI_OK;
 }
 
 /* A word of a text may have a slash too, as "TCP/IP" has. */
@@ -174,4 +131,100 @@ int arguments_run(struct cli *cli, const struct cli_command *command, bool has_p
     CLI_TRY(cli_report(text.failed, NULL));
     return has_paths ? cli_module.run_on_paths(&own, cli->words, paths_len, cli_run)
                      : cli_run(&own);
+}
+
+/* --- options ---------------------------------------------------------------------------------- */
+
+/* What decides which options a command line may have. */
+struct option_scope {
+    const struct cli *cli;
+    const struct cli_form *form; /* NULL: the words fit none */
+    bool is_on_folder;
+};
+
+static struct option_scope scope_of(const struct cli *cli)
+{
+    const struct cli_command *command = cli->command;
+    const bool has_paths = command->takes_folder && cli->words_len > 0 &&
+                           folder_is_path(cli->words[0]);
+    const size_t further_paths = has_paths ? count_paths(cli, command) - 1 : 0;
+    struct cli own = *cli;
+    own.words += further_paths;
+    own.words_len -= further_paths;
+    own.words_len = command->takes_text && own.words_len > 2 ? 2 : own.words_len;
+    const struct cli_form *form = cli_form_find(&own);
+    const bool opens_paths = form != NULL &&
+                             line_begins(slice_from_str(form->words), "folders open");
+    return (struct option_scope){ cli, form, has_paths || opens_paths };
+}
+
+/* Without a form, the command prints its usage, unless it takes more than its forms say. */
+static bool is_used(const struct option_scope *s, const struct config_option *option)
+{
+    const struct cli *cli = s->cli;
+    const char *const topic[] = { cli->command->name, cli->words_len > 0 ? cli->words[0] : "" };
+    return s->form != NULL ? option_use_by_form(option, s->form, s->is_on_folder)
+                           : help_allows(option, topic, 2);
+}
+
+/* Appends the command with its subcommands, and the options that choose its form. */
+static void append_name(struct buf *out, const struct option_scope *s)
+{
+    const char *rest = s->form != NULL ? s->form->words : s->cli->command->name;
+    (void)buf_append_str(out, "`shoal");
+    for (struct slice word; (word = cli_form_next_word(&rest)).len > 0;) {
+        if (cli_form_is_literal(word)) {
+            (void)buf_printf(out, " %.*s", (int)word.len, word.data);
+        }
+    }
+    (void)buf_append_char(out, '`');
+}
+
+static int refuse_unused(const struct option_scope *s, const struct config_option *option)
+{
+    SCOPED(buf_release) struct buf text = buf_make(TEXT_BYTES_MAX);
+    struct option_part part;
+    append_name(&text, s);
+    (void)buf_printf(&text, " does not use --%s", option->key);
+    const char *separator = ", which is for: ";
+    for (const char *help = option->help; option_use_next_part(&help, &part); separator = ", ") {
+        (void)buf_printf(&text, "%s%.*s", separator, (int)part.entries.len, part.entries.data);
+    }
+    cli_note(buf_cstr(&text) != NULL ? text.data : err_text(text.failed));
+    return CLI_USAGE;
+}
+
+static int refuse_here(const struct option_scope *s, const struct config_option *option)
+{
+    SCOPED(buf_release) struct buf name = buf_make(TEXT_BYTES_MAX);
+    append_name(&name, s);
+    cli_notef("%.*s does not use --%s%s", (int)name.len, name.data, option->key,
+              s->is_on_folder ? " on a folder" : ", since it asks no server");
+    return CLI_USAGE;
+}
+
+int arguments_check_option(const struct cli *cli, const char *name)
+{
+    const struct option_scope scope = scope_of(cli);
+    const struct config_option *option = cli_find_option(name);
+    return !config_is_set(cli->options, name) || is_used(&scope, option)
+               ? CLI_OK
+               : refuse_unused(&scope, option);
+}
+
+int arguments_check(const struct cli *cli)
+{
+    const struct option_scope scope = scope_of(cli);
+    const bool has_no_server = scope.is_on_folder ||
+                               (cli_module.is_local != NULL && cli_module.is_local(cli));
+    for (const struct config_option *o = cli_options; o < cli_options + cli_options_len; o++) {
+        if (!config_is_set(cli->flags, o->key)) {
+            continue;
+        }
+        CLI_TRY(arguments_check_option(cli, o->key));
+        if (has_no_server && IS_ONE_OF(o->key, "url", "key", "api-key", "tenant", "shard-key")) {
+            return refuse_here(&scope, o);
+        }
+    }
+    return CLI_OK;
 }

@@ -5,11 +5,13 @@
 
 #include "client/cli/core/command.h"
 
-/* Refuses a flag that a command on folders would pass over, and a choice of files that one on a
- * collection would. Variables of the environment are defaults for all commands, and may stay
- * unused. This call and the next give the exit code.
+/* Refuses a flag of the command line that the command does not use. Variables of the environment
+ * are defaults for all commands, and may stay unused. This call and the next two give the exit
+ * code.
  */
-int arguments_check(int argc, char **argv);
+int arguments_check(const struct cli *cli);
+/* Refuses this option if it is unused, also if it comes from the environment. */
+int arguments_check_option(const struct cli *cli, const char *name);
 /* Runs the command with its paths as one word, and its text as one. */
 int arguments_run(struct cli *cli, const struct cli_command *command, bool has_paths);
 

@@ -3,6 +3,7 @@
 #include "base/scan.h"
 #include "client/cli/commands.h"
 #include "client/cli/core/options.h"
+#include "client/cli/option_use.h"
 #include "client/cli/short_options.h"
 
 #include <stdio.h>
@@ -144,51 +145,35 @@ static bool takes_folder(const char *const *topic, size_t topic_len)
            (topic_len > 1 && strcmp(topic[0], "folders") == 0 && strcmp(topic[1], "open") == 0);
 }
 
-/* Returns the end of the list of commands that a sentence begins with, or NULL. */
-static const char *find_list_end(const char *sentence)
+/* Returns the entry that names a form of the topic, or an empty one. */
+static struct slice find_entry(struct slice entries, const char *const *topic, size_t topic_len)
 {
-    char name[HELP_COLUMN];
-    const char *colon = strchr(sentence, ':');
-    const char *stop = strstr(sentence, ". ");
-    (void)snprintf(name, sizeof(name), "%.*s", (int)strcspn(sentence, " ,:"), sentence);
-    const bool names_command = cli_find_command(name) != NULL || strcmp(name, "FOLDER") == 0;
-    return names_command && colon != NULL && (stop == NULL || colon < stop) ? colon : NULL;
-}
-
-/* Returns the next sentence that begins with such a list, or the end of the text. */
-static const char *find_next_part(const char *help)
-{
-    const char *at = strstr(help, ". ");
-    while (at != NULL && find_list_end(at + 2) == NULL) {
-        at = strstr(at + 2, ". ");
+    const struct cli_command *command = cli_find_command(topic[0]);
+    const struct cli_form *form;
+    struct slice entry = { 0 };
+    for (size_t i = 0; entry.len == 0 && (form = cli_form_at(command, i)) != NULL; i++) {
+        if (is_about(form->words, form->words + strlen(form->words), topic, topic_len)) {
+            entry = option_use_entry(entries, form, takes_folder(topic, topic_len));
+        }
     }
-    return at != NULL ? at + 2 : help + strlen(help);
+    return entry;
 }
 
-/* Each part of an option's help begins with the commands that it is about: "search, ask: how many
- * ..". FOLDER stands for all that take one. Returns the part about the topic, or an empty one. It
- * keeps its list only where that tells subcommands apart. */
+/* Returns the part of an option's help that is about the topic, or an empty one. It keeps its list
+ * only where that tells subcommands apart. */
 static struct slice find_part(const char *help, const char *const *topic, size_t topic_len)
 {
-    for (const char *part = help; *part != '\0'; part = find_next_part(part)) {
-        const char *colon = find_list_end(part);
-        for (const char *at = part; colon != NULL && at < colon;) {
-            const size_t len = strcspn(at, ",:");
-            if (slice_is(slice_make(at, len), "FOLDER")
-                    ? takes_folder(topic, topic_len)
-                    : is_about(at, at + len, topic, topic_len)) {
-                at = topic_len == 1 && memchr(at, ' ', len) != NULL ? part : colon + 2;
-                return line_trim(slice_make(at, (size_t)(find_next_part(part) - at)));
-            }
-            at += len + strspn(at + len, ", ");
+    struct option_part part;
+    while (option_use_next_part(&help, &part)) {
+        struct slice entry = find_entry(part.entries, topic, topic_len);
+        if (entry.len > 0) {
+            (void)line_take(&entry, ' ');
+            return topic_len == 1 && cli_form_is_literal(entry)
+                       ? lines_between(part.entries, line_from(part.text, part.text.len))
+                       : part.text;
         }
     }
     return (struct slice){ 0 };
-}
-
-static bool takes_option(const char *help, const char *const *topic, size_t topic_len)
-{
-    return find_part(help, topic, topic_len).len > 0;
 }
 
 static void print_option(FILE *to, const struct config_option *o, struct slice part,
@@ -298,16 +283,11 @@ static void print_words(const struct config *c, const char *const *words, size_t
     }
 }
 
-/* Whether the option is of all commands, as --url is. */
-static bool is_general(const char *help)
-{
-    return find_list_end(help) == NULL;
-}
-
 bool help_allows(const struct config_option *option, const char *const *words, size_t words_len)
 {
-    return is_general(option->help) ||
-           takes_option(option->help, words, topic_length(words, words_len));
+    const size_t topic_len = topic_length(words, words_len);
+    return topic_len == 0 || option_use_is_general(option) ||
+           find_part(option->help, words, topic_len).len > 0;
 }
 
 int help_complete(int words_len, char *const *words)
@@ -315,11 +295,8 @@ int help_complete(int words_len, char *const *words)
     SCOPED(config_free) struct config *c = NULL;
     const char *const *before = NULL;
     if (words_len > 0 && words[words_len - 1][0] == '-') {
-        const char *const *topic = (const char *const *)words;
-        const size_t topic_len = topic_length(topic, (size_t)words_len - 1);
         for (size_t i = 0; i < cli_options_len; i++) {
-            if (topic_len == 0 || takes_option(cli_options[i].help, topic, topic_len) ||
-                is_general(cli_options[i].help)) {
+            if (help_allows(&cli_options[i], (const char *const *)words, (size_t)words_len - 1)) {
                 printf("--%s\t%s\n", cli_options[i].key, cli_options[i].help);
             }
         }

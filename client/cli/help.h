@@ -27,7 +27,7 @@ bool help_print_topic(FILE *to, const char *const *words, size_t words_len);
  * name is wanted, or anything. The shells' own scripts (packaging/completion) call it. */
 int help_complete(int words_len, char *const *words);
 
-/* Returns whether the option is for the command that the words begin with. */
+/* Returns whether the option is for any form of the command that the words begin with. */
 bool help_allows(const struct config_option *option, const char *const *words, size_t words_len);
 
 #endif

@@ -138,20 +138,6 @@ static void hint_at_folder(const char *name)
     }
 }
 
-/* Elsewhere the option would be passed over, and data go where its owner believes it cannot. */
-static bool takes_zones(const struct cli_command *command, const char *what)
-{
-    return command == &cli_tenant_command ||
-           (command == &cli_collection_command && strcmp(what, "create") == 0);
-}
-
-/* Elsewhere the command would act on the data of all tenants. */
-static bool takes_tenant(const struct cli_command *command)
-{
-    return IS_ONE_OF(command->name, "documents", "search", "context", "ask", "chat", "eval",
-                     "erase", "grep", "outline", "read", "tables", "sql", "source");
-}
-
 /* Runs a command on a folder, or on a collection. */
 static int run_on_source(struct cli *cli, const struct cli_command *command)
 {
@@ -171,7 +157,7 @@ static int run_on_source(struct cli *cli, const struct cli_command *command)
     return code;
 }
 
-static int run_command(const struct config *options)
+static int run_command(const struct config *options, const struct config *flags)
 {
     const char *const *words = NULL;
     size_t n = config_args(options, &words);
@@ -189,10 +175,12 @@ static int run_command(const struct config *options)
     }
     struct cli cli = { .clock = clock_real(),
                        .options = options,
+                       .flags = flags,
                        .command = command,
                        .timeout_ms = (uint32_t)config_u64(options, "timeout"),
                        .words = words + 1,
                        .words_len = n - 1 };
+    CLI_TRY(arguments_check(&cli));
     const char *model = config_string(options, "model");
     if (model != NULL &&
         setenv("SHOALD_MODEL", model, 1) != 0) { /* for the shoald that it starts */
@@ -214,14 +202,9 @@ static int run_command(const struct config *options)
         (config_bool(options, "local-only") || config_is_set(options, "embedder"))) {
         return cli_fail("give --local-only and --embedder to `shoal collection create` first");
     }
-    if (config_is_set(options, "zones") && !takes_zones(command, n > 1 ? words[1] : "")) {
-        return cli_fail("--zones is for `shoal collection create` and `shoal tenant`");
-    }
-    if (config_is_set(options, "tenant") && !takes_tenant(command)) {
-        return cli_fail("--tenant is for `shoal documents`, `erase`, `search`, `grep`, `outline`, "
-                        "`read`, `ask`, "
-                        "`tables`, `sql`, `chat` and `eval`");
-    }
+    /* Unused, these would let data go, or a command act, where its user believes it cannot. */
+    CLI_TRY(arguments_check_option(&cli, "zones"));
+    CLI_TRY(arguments_check_option(&cli, "tenant"));
     return run_on_source(&cli, command);
 }
 
@@ -269,8 +252,10 @@ static int run(int argc, char **argv)
         puts(shoal_version());
         return CLI_OK;
     }
-    CLI_TRY(arguments_check(argc, argv));
-    return run_command(options);
+    SCOPED(config_free) struct config *flags = NULL;
+    CLI_TRY(cli_report(config_new(cli_options, cli_options_len, "", &flags), NULL));
+    CLI_TRY(cli_report(config_load_args(flags, argc, argv, &why), &why));
+    return run_command(options, flags);
 }
 
 int main(int argc, char **argv)

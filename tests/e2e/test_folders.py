@@ -157,8 +157,6 @@ def test_arguments_are_obeyed_or_refused(shared):
                   "mcp ./notes --filter {}", "forget ./notes --dry-run",
                   "search notes boats --exclude a", "ask ./notes why --tenant ada"):
         shared.run(*words.split(), code=2)
-    out, err = shared.run("--verbose", "--sync", "--key", "k", "search", "./notes", "harbour")
-    assert "at six" in out and "--sync does not apply" in err and "--key does not apply" in err
     assert "No such file" in shared.run("search", "./notes", "./ntoes", "bread", code=1)[1]
     shared.run("documents", "./notes", "delete", "harbour.txt", code=1)
 

@@ -78,8 +78,8 @@ def test_the_operator_lists_shows_and_deletes_the_document_of_one_tenant(server)
 
     said = cli(server, "documents", "shared", "delete", "plan.txt", code=1)
     assert "--tenant" in said and "ada" in said and "bob" in said and "deleted" not in said
-    said = cli(server, "collection", "delete", "shared", "--tenant=ada", code=1)
-    assert "--tenant is for" in said
+    said = cli(server, "collection", "delete", "shared", "--tenant=ada", code=2)
+    assert "does not use --tenant" in said
     upload(server, None, "plan.txt", "The plan of the house is known.")
     assert cli(server, "documents", "shared", "delete", "plan.txt") == "deleted plan.txt\n"
     assert "deleted" in cli(server, "documents", "shared", "--tenant=ada", "delete", "plan.txt")

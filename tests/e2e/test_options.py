@@ -52,6 +52,37 @@ def test_unknown_short_options_are_refused(owner):
     assert owner.run("--dim", "2", "collection", "create", "--", "-odd")[0] == "created -odd\n"
 
 
+@pytest.mark.parametrize("words, name", [
+    ("ingest c ./notes --force", "ingest"),
+    ("status --dim 3", "status"),
+    ("cluster status --dry-run", "cluster status"),
+    ("collection delete c --dry-run", "collection delete"),
+    ("collection create c --distance Dot", "collection create"),
+    ("tenant list --limits x", "tenant list"),
+    ("model alias list --models x", "model alias list"),
+    ("model list --url file:///x", "model list"),
+    ("documents c count --limit 3", "documents count"),
+    ("documents ./notes ./notes count --limit 3", "documents count"),
+    ("documents c set a --readers user:ada", "documents set"),
+    ("search c --vector 1,0 --rerank", "search --vector"),
+    ("search c some words --wait", "search"),
+    ("search ./notes garage --sync", "search"),
+    ("search ./notes garage --key k", "search"),
+    ("outline ./notes/rent.md --pages 3", "outline"),
+    ("erase --tenant ada --shard-key north", "erase --tenant"),
+])
+def test_a_command_refuses_an_option_that_it_does_not_use(owner, words, name):
+    option = re.findall(r"--[\w-]+", words)[-1]
+    out, err = owner.run(*words.split(), code=2)
+    assert not out and f"`shoal {name}` does not use {option}" in err
+
+
+def test_a_variable_may_stay_unused_unless_it_restricts(owner):
+    assert "45 euros" in owner.run("grep", "./notes", "rent", env={"SHOALC_FORCE": "true"})[0]
+    said = owner.run("collection", "delete", "c", code=2, env={"SHOALC_TENANT": "ada"})[1]
+    assert "does not use --tenant, which is for: documents, " in said
+
+
 def test_backup_leads_to_snapshot(owner):
     for words in "backup", "backups list", "help backup":
         assert 'did you mean "snapshot"?' in owner.run(*words.split(), code=2)[1]

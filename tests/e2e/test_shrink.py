@@ -47,7 +47,8 @@ class Store:
         self.root, self.dir = root, root / "models"
 
     def run(self, *words):
-        command = [BIN / "shoal", "--models", self.dir, "--threads", "1", *words]
+        threads = ["--threads", "1"] if {"shrink", "adapt"} & set(words) else []
+        command = [BIN / "shoal", "--models", self.dir, *threads, *words]
         return subprocess.run(command, capture_output=True, text=True, check=False,
                               timeout=scaled(120))
 

@@ -117,6 +117,7 @@ static int delete_one(struct cli *cli)
     .route = "POST /v1/collections/{name}/" verb, .done = "%s: " text, .ignores_json = true
 
 static const struct cli_form forms[] = {
+    { "collection create NAME --dim N", .run = create },
     { "collection create NAME", "creates a collection (of documents, or of vectors: --dim)",
       .run = create },
     { "collection list", "lists all collections", .route = "GET /collections",

@@ -26,6 +26,7 @@ struct cli {
     uint32_t timeout_ms;
     const struct clock *clock;
     const struct config *options;
+    const struct config *flags; /* those of the options that are on the command line */
     const struct cli_command *command;
     const struct cli_form *form; /* that the words fit */
     const char *const *words;    /* after the command's name */

@@ -3,6 +3,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#define OPTION_BYTES_MAX 32
+
 /* --- forms ------------------------------------------------------------------------------------ */
 
 const struct cli_form *cli_form_at(const struct cli_command *command, size_t i)
@@ -37,6 +39,15 @@ static bool fits(const struct cli *cli, const struct cli_form *form, size_t *lit
     *literals = 0;
     (void)cli_form_next_word(&at);
     for (struct slice word; (word = cli_form_next_word(&at)).len > 0;) {
+        if (word.data[0] == '-') {
+            char option[OPTION_BYTES_MAX];
+            (void)slice_put(option, sizeof(option), 0, slice_make(word.data + 2, word.len - 2));
+            if (!config_is_set(cli->options, option)) {
+                return false;
+            }
+            (void)cli_form_next_word(&at);
+            continue;
+        }
         if (n == cli->words_len) {
             return word.data[0] == '[';
         }
@@ -47,6 +58,16 @@ static bool fits(const struct cli *cli, const struct cli_form *form, size_t *lit
         n = memchr(word.data, '.', word.len) != NULL ? cli->words_len : n + 1;
     }
     return n == cli->words_len;
+}
+
+const struct cli_form *cli_form_find(const struct cli *cli)
+{
+    const struct cli_form *form = cli_form_at(cli->command, 0);
+    size_t literals;
+    for (size_t i = 1; form != NULL && !fits(cli, form, &literals); i++) {
+        form = cli_form_at(cli->command, i);
+    }
+    return form;
 }
 
 int cli_dispatch(struct cli *cli)

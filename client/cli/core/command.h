@@ -27,7 +27,8 @@ struct cli_member {
 /* One way to call a command. The first form that fits the words is run. */
 struct cli_form {
     /* A word in small letters stands for itself, one in brackets may be missing, and one with "..."
-     * may be repeated. */
+     * may be repeated. "--option VALUE" stands for an option that must be given. A form refuses the
+     * options whose help does not name it (client/cli/option_use.h). */
     const char *words;
     const char *help;  /* NULL: help and completion leave the form out */
     const char *usage; /* is printed if the subcommand is this form's first, and no form fits */
@@ -60,6 +61,8 @@ struct cli_command {
 
 /* Returns the command's form with this number, or NULL behind the last. */
 const struct cli_form *cli_form_at(const struct cli_command *command, size_t i);
+/* Returns the first form of cli->command that fits the words and options, or NULL. */
+const struct cli_form *cli_form_find(const struct cli *cli);
 /* Takes the next word off the words of a form. It is empty at their end. */
 struct slice cli_form_next_word(const char **at);
 bool cli_form_is_literal(struct slice word);

@@ -30,29 +30,31 @@ const struct config_option cli_options[] = {
       .help = "import: the column with the ids, such as meta.key; '' takes none." },
     { OPTION("first-id", CONFIG_U64, "N", NULL),
       .help =
-          "import of .npy and .fvecs: the id of the first row; by default the first free one." },
+          "import: the id of the first row of .npy and .fvecs; by default the first free one." },
     { OPTION("rerank", CONFIG_BOOL, NULL, NULL),
-      .help = "search, context: true always reranks, and false never does." },
+      .help = "search TEXT, context: true always reranks, and false never does." },
     { OPTION("rerank-depth", CONFIG_U64, "N", NULL), .min = 1, .max = 64,
-      .help = "search, context, ask, chat, eval: how many passages the reranker reads in full." },
+      .help = "search TEXT, context, ask, chat, eval, examples: how many passages the reranker "
+              "reads in full." },
     { OPTION("weights", CONFIG_STRING, "LIST", NULL),
-      .help = "search, context, ask, chat, eval: factors for the ranking, as in "
+      .help = "search TEXT, context, ask, chat, eval, examples: factors for the ranking, as in "
               "vectors=2,words=0.5,name=1,reranker=1." },
     { OPTION("recency", CONFIG_DURATION_MS, "TIME", NULL), .min = 1000,
-      .help = "search, context, ask, chat, eval: prefers newer passages, with this half-life." },
+      .help = "search TEXT, context, ask, chat, eval, examples: prefers newer passages, with this "
+              "half-life." },
     { OPTION("recency-weight", CONFIG_STRING, "X", NULL),
-      .help = "search, context, ask, chat, eval: with --recency, a new passage counts 1 + X times "
-              "as much; 2 by default." },
+      .help = "search TEXT, context, ask, chat, eval, examples: with --recency, a new passage "
+              "counts 1 + X times as much; 2 by default." },
     { OPTION("recency-field", CONFIG_STRING, "NAME", NULL),
-      .help = "search, context, ask, chat, eval: with --recency, the field of the metadata that "
-              "has the time." },
+      .help = "search TEXT, context, ask, chat, eval, examples: with --recency, the field of the "
+              "metadata that has the time." },
     { OPTION("consistency", CONFIG_STRING, "NAME", "one"),
       .help =
-          "search, context, ask, chat, eval, grep, outline, read, tables, sql: one reads from any "
-          "replica; majority and leader see every acknowledged write." },
-    { FLAG("partial"),
-      .help = "search, context, ask, chat, mcp: goes on without shards that do not answer. "
-              "snapshot create: goes on without collections that it cannot save." },
+          "search, context, ask, chat, eval, examples, grep, outline, read, tables, sql, export: "
+          "one reads from any replica; majority and leader see every acknowledged write." },
+    { FLAG("partial"), .help = "search, context, ask, chat, eval, examples, mcp: goes on without "
+                               "shards that do not answer. snapshot create, snapshot adopt: goes "
+                               "on without collections that it cannot save." },
     { FLAG("json"), .help = "Prints answers as JSON." },
     { FLAG("verbose"), .help = "ask, chat: shows timings, and on a terminal the confidence." },
     { FLAG("regex"), .help = "grep: the pattern is a regular expression." },
@@ -69,57 +71,59 @@ const struct config_option cli_options[] = {
     { FLAG("write"), .help = "mcp: also offers the tools that store and delete documents." },
     { FLAG("brief"), .help = "mcp: search and ask give short texts by default." },
     { FLAG("dry-run"),
-      .help = "cluster, import, model shrink, model adapt: shows what would happen, and changes "
-              "nothing." },
-    { FLAG("force"),
-      .help =
-          "embedder switch, rollback, import: continues even if points lack their vector; for "
-          "import, even if the collection differs from the export, or documents lack passages." },
+      .help = "cluster plan, cluster rebalance, cluster move, cluster split, cluster drain, "
+              "cluster remove, cluster recover, cluster cancel, import, model shrink, model adapt: "
+              "shows what would happen, and changes nothing." },
+    { FLAG("force"), .help = "embedder switch, embedder rollback, import: continues even if points "
+                             "lack their vector; for import, even if the collection differs from "
+                             "the export, or documents lack passages." },
     { OPTION("points", CONFIG_STRING, "LIST", NULL),
       .help = "erase: the ids of points, with commas between them." },
     { FLAG("yes"), .help = "cluster recover: does not ask for confirmation." },
     { OPTION("limit", CONFIG_U64, "N", NULL), .min = 1, .max = 1000,
-      .help = "search, ask, chat, eval: how many results or passages; 5 by default. "
-              "context: how many hits, up to 64; as many as fit by default. "
-              "grep: how many lines; all by default. tables: how many tables; 100 by default. "
-              "sql: how many rows; 100,000 by default. documents: how many; all by default." },
+      .help = "search, ask, chat, eval, examples: how many results or passages; 5 by default. "
+              "context: how many hits, up to 64; as many as fit by default. grep: how many lines; "
+              "all by default. tables: how many tables; 100 by default. sql: how many rows; "
+              "100,000 by default. documents NAME: how many; all by default." },
     { OPTION("max-tokens", CONFIG_U64, "N", NULL), .min = 1, .max = 1000000,
       .help = "context: the budget; 2,000 by default." },
     { OPTION("effort", CONFIG_STRING, "NAME", "auto"),
       .help =
           "ask, chat, eval, examples: quick, auto or thorough; how much work an answer may take." },
     { OPTION("instructions", CONFIG_STRING, "TEXT", NULL),
-      .help = "ask, chat, eval: instructions for a capable language model." },
+      .help = "ask, chat, eval, examples: instructions for a capable language model." },
     { FLAG("trace"),
       .help = "ask, chat, eval: shows the steps that an answer took; eval saves them." },
     { OPTION("save", CONFIG_STRING, "FILE", NULL),
       .help = "eval: appends each response and its judgement to this file, as a line of JSON." },
     { OPTION("shards", CONFIG_U64, "N", "1"), .min = 1, .max = 256,
-      .help = "collection create, ingest, import: shards of a new collection." },
+      .help = "collection create, ingest, import, source add: shards of a new collection." },
     { OPTION("dim", CONFIG_U64, "N", "0"),
       .help = "collection create: the vector dimension; without it the collection holds documents, "
               "embedded by the server." },
     { OPTION("distance", CONFIG_STRING, "NAME", "Cosine"),
-      .help = "collection create, import: Cosine, Dot, Euclid or Manhattan." },
+      .help = "collection create --dim, import: Cosine, Dot, Euclid or Manhattan." },
     { OPTION("format", CONFIG_STRING, "NAME", NULL),
       .help =
           "export, import, read: jsonl, csv, parquet, npy or fvecs, if the file's name does not "
           "show it; for read, markdown, text or blocks." },
     { OPTION("filter", CONFIG_STRING, "JSON", NULL),
-      .help = "export, search, context, ask, chat, eval, grep, outline, read, tables, sql, "
-              "documents: only the points or documents that match." },
+      .help = "export, search, context, ask, chat, eval, examples, grep, outline, read, tables, "
+              "sql, documents NAME, documents count, documents delete: only the points or "
+              "documents that match." },
     { OPTION("vector-name", CONFIG_STRING, "NAME", NULL),
       .help = "export, import: the vector to use, if points have several." },
     { OPTION("ids", CONFIG_STRING, "FILE", NULL),
-      .help = "export, import of .npy and .fvecs: a .npy list with the ids of the vectors. Without "
+      .help = "export, import: a .npy list with the ids of the vectors in .npy and .fvecs. Without "
               "it the rows are numbered." },
-    { FLAG("resume"), .help = "export to .jsonl: resumes an interrupted export." },
+    { FLAG("resume"), .help = "export: resumes an interrupted export to .jsonl." },
     { OPTION("skip", CONFIG_U64, "N", "0"), .help = "import: skips the first N lines or rows." },
     { OPTION("shard-key", CONFIG_STRING, "KEY", NULL),
-      .help =
-          "import, ingest, mirror, search, context, ask, eval: only the documents of this "
-          "shard key, such as a tenant, region or month. import and ingest create a missing "
-          "key in a collection that has such keys (\"sharding_method\": \"custom\") or is new." },
+      .help = "import, ingest, mirror, search, context, ask, chat, eval, examples, grep, outline, "
+              "read, tables, sql, documents, erase NAME, erase ID..., erase --points: only the "
+              "documents of this shard key, such as a tenant, region or month. import and ingest "
+              "create a missing key in a collection that has such keys (\"sharding_method\": "
+              "\"custom\") or is new." },
     { FLAG("sync"), .help = "ingest: removes documents whose files have left the named folders." },
     { FLAG("allow-empty"),
       .help = "ingest, mirror: lets an empty folder or input delete its documents. "
@@ -128,11 +132,12 @@ const struct config_option cli_options[] = {
       .help = "ingest, mirror, source add: the collection also keeps each file of "
               "up to 16 MiB, so that the console can show the pages of a PDF file." },
     { OPTION("readers", CONFIG_STRING, "NAMES", NULL), .repeats = true, .in_lines = true,
-      .help =
-          "ingest, mirror, documents: who may read them, as in user:ada,group:sales; or everybody. "
-          "source add: also a rule such as hr/=group:hr, which may be repeated." },
+      .help = "ingest, mirror, documents add, documents update: who may read them, as in "
+              "user:ada,group:sales; or everybody. source add: also a rule such as hr/=group:hr, "
+              "which may be repeated." },
     { OPTION("metadata", CONFIG_STRING, "JSON", NULL),
-      .help = "ingest, mirror, documents: fields of the documents' metadata, as an object." },
+      .help = "ingest, mirror, documents add, documents update, documents set: fields of the "
+              "documents' metadata, as an object." },
     { OPTION("title", CONFIG_STRING, "TEXT", NULL),
       .help = "documents add, documents update: its title." },
     { OPTION("source", CONFIG_STRING, "URL", NULL),
@@ -146,19 +151,20 @@ const struct config_option cli_options[] = {
       .help = "documents add, documents update, documents delete: fails unless the document has "
               "this version; 0 means that there is none." },
     { OPTION("order-by", CONFIG_STRING, "FIELD", NULL),
-      .help = "documents: lists them by updated, created, id or metadata.NAME." },
-    { FLAG("descending"), .help = "documents: the newest or highest come first." },
+      .help = "documents NAME: lists them by updated, created, id or metadata.NAME." },
+    { FLAG("descending"), .help = "documents NAME: the newest or highest come first." },
     { OPTION("offset", CONFIG_STRING, "TEXT", NULL),
-      .help = "documents: goes on where a list with --limit has ended." },
-    { FLAG("with-text"), .help = "documents: also prints their texts." },
+      .help = "documents NAME: goes on where a list with --limit has ended." },
+    { FLAG("with-text"),
+      .help = "documents NAME, documents show, documents get: also prints their texts." },
     { FLAG("all"), .help = "documents delete: deletes all documents." },
     { OPTION("show-metadata", CONFIG_STRING, "FIELDS", NULL),
-      .help = "context, ask, chat, eval: the fields of the metadata that a model reads, as in "
-              "author,date." },
+      .help = "context, ask, chat, eval, examples: the fields of the metadata that a model reads, "
+              "as in author,date." },
     { OPTION("per-document", CONFIG_U64, "N", NULL), .min = 1, .max = 64,
-      .help = "search: at most so many passages of each document." },
-    { FLAG("defer"), .help = "ingest, mirror: returns when keyword search finds everything; the "
-                             "server embeds later." },
+      .help = "search TEXT: at most so many passages of each document." },
+    { FLAG("defer"), .help = "ingest, mirror, documents add, documents update: returns when "
+                             "keyword search finds everything; the server embeds later." },
     { FLAG("wait"), .help = "FOLDER: first waits until everything is embedded and all scans are "
                             "read, however long that takes. source add: waits for its files." },
     { OPTION("set", CONFIG_STRING, "NAME", NULL),
@@ -175,30 +181,28 @@ const struct config_option cli_options[] = {
     { FLAG("watch"),
       .help = "ingest: keeps running, and syncs as with --sync whenever the folders change." },
     { OPTION("ocr", CONFIG_STRING, "LANGUAGES", NULL),
-      .help =
-          "ingest, source add, FOLDER: the languages of scans and pictures as Tesseract names them "
-          "(deu+eng), auto to detect them, or off. The default is SHOAL_OCR, or else auto." },
+      .help = "ingest, source add, model shrink, FOLDER: the languages of scans and pictures as "
+              "Tesseract names them (deu+eng), auto to detect them, or off. The default is "
+              "SHOAL_OCR, or else auto." },
     { OPTION("encoding", CONFIG_STRING, "NAME", NULL),
-      .help = "import, ingest, mirror, source add, FOLDER: the encoding of files that are not "
-              "UTF-8 and declare none, such as windows-1252, cp850 or utf-16le. By default it is "
-              "guessed." },
+      .help = "import, ingest, mirror, source add, model shrink, FOLDER: the encoding of files "
+              "that are not UTF-8 and declare none, such as windows-1252, cp850 or utf-16le. By "
+              "default it is guessed." },
     { OPTION("include", CONFIG_STRING, "PATTERN", NULL), .repeats = true, .in_lines = true,
-      .help = "ingest, mirror, source add, FOLDER: only the files that match: '*.pdf'; ingest "
-              "takes them "
-              "even if .gitignore names them. May be given several times." },
-    { OPTION("exclude", CONFIG_STRING, "PATTERN", NULL), .repeats = true, .in_lines = true,
       .help =
-          "ingest, mirror, source add, FOLDER: skips the files that match, as a line of .gitignore "
-          "does: 'drafts/'. May be given several times." },
+          "ingest, mirror, source add, model shrink, FOLDER: only the files that match: '*.pdf'; "
+          "ingest takes them even if .gitignore names them. May be given several times." },
+    { OPTION("exclude", CONFIG_STRING, "PATTERN", NULL), .repeats = true, .in_lines = true,
+      .help = "ingest, mirror, source add, model shrink, FOLDER: skips the files that match, as a "
+              "line of .gitignore does: 'drafts/'. May be given several times." },
     { OPTION("name", CONFIG_STRING, "NAME", "stdin"),
       .help = "ingest: the id of a document that comes from standard input (\"-\"). source add: "
               "the source's name." },
     { OPTION("every", CONFIG_DURATION_MS, "TIME", NULL), .min = 1000,
       .help = "source add: the time between two listings; for a remote 5m unless given." },
     { OPTION("datatype", CONFIG_STRING, "NAME", "float32"),
-      .help =
-          "collection create, import: how vectors are stored: float32, float16 (half the space) or "
-          "uint8 (a quarter, for integers from 0 to 255)." },
+      .help = "collection create --dim, import: how vectors are stored: float32, float16 (half the "
+              "space) or uint8 (a quarter, for integers from 0 to 255)." },
     { OPTION("embedder", CONFIG_STRING, "MODEL", NULL),
       .help = "collection create: the model that embeds its documents, if not the default." },
     { OPTION("local-only", CONFIG_BOOL, NULL, "false"),
@@ -207,20 +211,21 @@ const struct config_option cli_options[] = {
       .help = "collection create, tenant create, tenant update: the trust zones, separated by "
               "commas, that its data must stay in." },
     { OPTION("limits", CONFIG_STRING, "RULES", NULL),
-      .help = "tenant, key create: its rate limits, in the syntax of `shoald --limits`: "
-              "search=requests:100/s." },
+      .help = "tenant create, tenant update, key create: its rate limits, in the syntax of `shoald "
+              "--limits`: search=requests:100/s." },
     { OPTION("parent", CONFIG_STRING, "TENANT", NULL),
-      .help = "tenant: another tenant, whose limits it shares with others." },
+      .help = "tenant create, tenant update: another tenant, whose limits it shares with others." },
     { OPTION("weight", CONFIG_U64, "N", "1"), .min = 1, .max = FLOW_WEIGHT_MAX,
-      .help = "tenant: how many of its queued requests start in each round of fair queuing." },
+      .help = "tenant create, tenant update: how many of its queued requests start in each round "
+              "of fair queuing." },
     { FLAG("with-data"), .help = "tenant delete: also deletes its points and documents in all "
                                  "collections. source remove: also deletes its documents." },
     { FLAG("inherit"),
       .help = "tenant create: it gets the points, quotas and costs of a deleted one of its name." },
     { OPTION("tenant", CONFIG_STRING, "NAME", NULL),
-      .help = "documents, erase, search, context, grep, outline, read, tables, sql, ask, chat, "
-              "eval: only "
-              "this tenant's documents. source add: the tenant that gets them." },
+      .help =
+          "documents, erase, search, context, grep, outline, read, tables, sql, ask, chat, eval, "
+          "examples: only this tenant's documents. source add: the tenant that gets them." },
     { FLAG("read"), .help = "key create: the key is read-only." },
     { FLAG("manage"),
       .help = "key create: the key also creates, changes and deletes collections." },
@@ -242,18 +247,20 @@ const struct config_option cli_options[] = {
     { OPTION("sample", CONFIG_U64, "N", "1000"), .min = 20, .max = 100000,
       .help = "model shrink: how many passages of the texts are used." },
     { OPTION("threads", CONFIG_U64, "N", NULL), .min = 1, .max = 256,
-      .help = "model shrink: the number of threads; one per core by default." },
+      .help = "model shrink, model adapt: the number of threads; one per core by default." },
     { OPTION("as", CONFIG_STRING, "NAME", NULL),
       .help = "model shrink, model adapt: the name of the new model." },
     { OPTION("models", CONFIG_STRING, "DIR", NULL),
-      .help = "model: a directory to use instead of ~/.local/share/shoal/models." },
+      .help = "model list, model pull, model remove, model shrink, model adapt, model sign, model "
+              "bundle, model install: a directory to use instead of ~/.local/share/shoal/models." },
     { OPTION("way", CONFIG_STRING, "WAY", NULL),
       .help = "model check: stores the answer mode sentence, passages or tools without a test." },
     { FLAG("folders"), .help = "model check, model checks, model uncheck: for the commands on "
                                "folders; needs no server." },
     { OPTION("model", CONFIG_STRING, "MODEL", NULL),
-      .help = "model check, FOLDER: the language model of a folder, given as for `shoald --model`; "
-              "best chooses one for this machine." },
+      .help = "ask, chat, eval, examples, mcp, model check, FOLDER: the language model of a folder "
+              "or of a data directory, given as for `shoald --model`; best chooses one for this "
+              "machine." },
     { OPTION("share", CONFIG_U64, "PERCENT", "3"), .min = 1, .max = 50,
       .help = "model rollout: the share of the requests that the new model gets first." },
     { OPTION("slower", CONFIG_U64, "N", "2"), .min = 1, .max = 1000,
@@ -262,8 +269,8 @@ const struct config_option cli_options[] = {
       .help =
           "model pull: refuses weights (model.safetensors or a GGUF file) with another checksum." },
     { OPTION("signing-key", CONFIG_STRING, "FILE", NULL),
-      .help =
-          "model sign, bundle, shrink, adapt: signs with this key of `ssh-keygen -t ed25519`." },
+      .help = "model sign, model bundle, model shrink, model adapt: signs with this key of "
+              "`ssh-keygen -t ed25519`." },
     { OPTION("model-keys", CONFIG_STRING, "FILE", NULL),
       .help = "model install: refuses models that none of these public keys has signed." },
 };

@@ -1,5 +1,5 @@
 /* Options: the one table of the options of all commands. The help of each begins with the commands
- * that it is for.
+ * that use it, and all others refuse it (client/cli/option_use.h).
  *
  * Threads: constant. */
 #ifndef SHOAL_CLIENT_CLI_OPTIONS_H

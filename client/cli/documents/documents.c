@@ -21,44 +21,6 @@
 #define PAGE 1000
 #define TEXTS_PAGE 100
 
-/* --- options -------------------------------------------------------------------------------- */
-
-enum verb { LIST = 1, COUNT = 2, WRITE = 4, SET = 8, DELETE = 16, READ = 32 };
-
-/* One that is ignored would leave a document open, or delete more than was meant. */
-static int refuse_unused(const struct cli *cli, enum verb verb)
-{
-    static const struct {
-        const char *name;
-        unsigned verbs;
-    } options[] = {
-        { "filter", LIST | COUNT | DELETE },
-        { "limit", LIST },
-        { "offset", LIST },
-        { "order-by", LIST },
-        { "descending", LIST },
-        { "with-text", LIST | READ },
-        { "all", DELETE },
-        { "metadata", WRITE | SET },
-        { "readers", WRITE },
-        { "title", WRITE },
-        { "source", WRITE },
-        { "expires-at", WRITE },
-        { "ttl", WRITE },
-        { "allow-empty", WRITE },
-        { "if-version", WRITE | DELETE },
-    };
-    char text[SHOAL_WHY_MAX];
-    for (size_t i = 0; i < sizeof(options) / sizeof(options[0]); i++) {
-        if (config_is_set(cli->options, options[i].name) && (options[i].verbs & verb) == 0) {
-            (void)snprintf(text, sizeof(text), "--%s has no effect on this form of `documents`%s",
-                           options[i].name, verb == SET ? "; use `update`" : "");
-            return cli_fail(text);
-        }
-    }
-    return CLI_OK;
-}
-
 /* --- the list ------------------------------------------------------------------------------- */
 
 struct document_list {
@@ -192,7 +154,6 @@ static void print_text(struct json_value document)
 
 static int list_documents(struct cli *cli)
 {
-    CLI_TRY(refuse_unused(cli, LIST));
     SCOPED(list_release)
     struct document_list l = { .pages = buf_make(ANSWER_BYTES_MAX),
                                .documents = buf_make(ANSWER_BYTES_MAX) };
@@ -222,7 +183,6 @@ static int list_documents(struct cli *cli)
 
 static int count_documents(struct cli *cli)
 {
-    CLI_TRY(refuse_unused(cli, COUNT));
     SCOPED(cli_reply_release) struct cli_reply reply = { 0 };
     const struct slice filter = slice_from_str(config_string(cli->options, "filter"));
     CLI_TRY(cli_refresh(cli, NULL));
@@ -435,14 +395,12 @@ static int for_each(struct cli *cli, int (*what)(struct cli *cli, const char *id
 
 static int show_documents(struct cli *cli)
 {
-    CLI_TRY(refuse_unused(cli, READ));
     CLI_TRY(cli_refresh(cli, NULL));
     return for_each(cli, show_document);
 }
 
 static int get_documents(struct cli *cli)
 {
-    CLI_TRY(refuse_unused(cli, READ));
     CLI_TRY(cli_refresh(cli, NULL));
     return for_each(cli, get_document);
 }
@@ -454,7 +412,6 @@ static int write_document(struct cli *cli, const char *route, const char *id)
     const struct slice metadata = slice_from_str(config_string(cli->options, "metadata"));
     const struct slice readers = slice_from_str(config_string(cli->options, "readers"));
     const bool has_text = cli->words_len > 3;
-    CLI_TRY(refuse_unused(cli, WRITE));
     if (cli->folder != NULL) {
         return cli_fail("a folder's index has what the folder has: edit the file");
     }
@@ -499,7 +456,6 @@ static int update_document(struct cli *cli)
 
 static int set_documents(struct cli *cli)
 {
-    CLI_TRY(refuse_unused(cli, SET));
     CLI_TRY(documents_check_metadata(cli));
     return config_is_set(cli->options, "metadata") && cli->folder == NULL
                ? for_each(cli, set_metadata)
@@ -508,7 +464,6 @@ static int set_documents(struct cli *cli)
 
 static int delete_documents(struct cli *cli)
 {
-    CLI_TRY(refuse_unused(cli, DELETE));
     SCOPED(cli_reply_release) struct cli_reply reply = { 0 };
     const struct slice filter = slice_from_str(config_string(cli->options, "filter"));
     if (cli->folder != NULL) {

@@ -177,9 +177,6 @@ static int run_model(struct cli *cli)
                    ? model_check_for_folders(cli)
                    : cli_usage("model check NAME | checks | uncheck NAME, with --folders");
     }
-    if (has_verb(cli, "pull install") && config_string(cli->options, "signing-key") != NULL) {
-        cli_note("this command does not use --signing-key: run `shoal model sign` after it");
-    }
     return cli_dispatch(cli);
 }
 

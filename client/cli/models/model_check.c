@@ -112,19 +112,14 @@ static int check_model(struct cli *cli)
     return config_is_set(cli->options, "way") ? cli_perform(cli, cli->form) : examine(cli);
 }
 
-static int perform_without_way(struct cli *cli)
-{
-    return config_is_set(cli->options, "way") ? cli_usage(USAGE) : cli_perform(cli, cli->form);
-}
-
 const struct cli_form model_check_forms[] = {
     { "model check NAME", "tests a language model, and stores its answer mode", USAGE,
       .run = check_model, .route = "PUT " ROUTE, .body = CLI_BODY({ "way", .option = "way" }),
       .print = print_way },
-    { "model checks", "lists the stored answer modes", USAGE, .run = perform_without_way,
-      .route = "GET /v1/model-checks", .listing = &model_checks },
+    { "model checks", "lists the stored answer modes", USAGE, .route = "GET /v1/model-checks",
+      .listing = &model_checks },
     { "model uncheck NAME", "deletes a stored mode, so that the model's size decides again", USAGE,
-      .run = perform_without_way, .route = "DELETE " ROUTE },
+      .route = "DELETE " ROUTE },
     { 0 },
 };
 
