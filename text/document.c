@@ -115,6 +115,7 @@ enum shoal_err document_format_parse(struct slice word, enum document_format *ou
         { "html", DOCUMENT_HTML },
         { "xhtml", DOCUMENT_HTML },
         { "text/html", DOCUMENT_HTML },
+        { "text/vnd.shoal.passages", DOCUMENT_PASSAGES },
         { DOCUMENT_BLOCKS_TYPE, DOCUMENT_BLOCKS },
     };
     const char *semicolon = word.len == 0 ? NULL : memchr(word.data, ';', word.len);

@@ -127,6 +127,7 @@ struct document {
     struct document_cell *cells;
     uint32_t blocks_len, columns_len, cells_len;
     struct places places; /* of single lines; an excerpt has none */
+    bool is_cut;          /* Its sender has made each paragraph a passage. This is not stored. */
 };
 
 /* The blocks from `first` up to but without `end`. */
@@ -198,11 +199,17 @@ struct slice table_head_layout(const struct block *table);
 /* The media type of what document_encode() writes (fragment.h). */
 #define DOCUMENT_BLOCKS_TYPE "text/vnd.shoal.blocks"
 
-enum document_format { DOCUMENT_TEXT, DOCUMENT_MARKDOWN, DOCUMENT_HTML, DOCUMENT_BLOCKS };
+enum document_format {
+    DOCUMENT_TEXT,
+    DOCUMENT_MARKDOWN,
+    DOCUMENT_HTML,
+    DOCUMENT_PASSAGES,
+    DOCUMENT_BLOCKS
+};
 
 /* "md", "markdown" and "text/markdown"; "htm", "html", "xhtml" and "text/html"; "txt", "text" and
- * "text/plain"; DOCUMENT_BLOCKS_TYPE. Parameters after ';' are ignored. SHOAL_EUNSUPPORTED for
- * another word. */
+ * "text/plain"; "text/vnd.shoal.passages"; DOCUMENT_BLOCKS_TYPE. Parameters after
+ * ';' are ignored. SHOAL_EUNSUPPORTED for another word. */
 SHOAL_MUST_CHECK enum shoal_err document_format_parse(struct slice word, enum document_format *out,
                                                       struct errbuf *why);
 

@@ -498,6 +498,25 @@ static void test_nested_items_keep_their_indent(void **state)
                   "Take:\n  - a map of the whole old town");
 }
 
+static void test_a_sender_may_cut_the_passages(void **state)
+{
+    (void)state;
+    static const char *const passages[] = { "---\na: b\n---", "Bees", "# one\n- two", "Bees" };
+    static const uint32_t lines[] = { 1, 5, 8, 11 };
+    struct cut c;
+    cut(SLICE_LIT("---\na: b\n---\n\nBees\r\n \n\n  # one\n- two\n\nBees\n\n\xC2\xAD\n"),
+        DOCUMENT_PASSAGES, 0, &c);
+    assert_int_equal(c.document.title.len + c.document.metadata.len, 0);
+    assert_int_equal(c.len, 4);
+    for (size_t i = 0; i < c.len; i++) {
+        assert_string_equal(arena_strndup(&c.arena, c.chunks[i].text.data, c.chunks[i].text.len),
+                            passages[i]);
+        assert_int_equal(c.chunks[i].heading.len, 0);
+        assert_int_equal(c.chunks[i].line, lines[i]);
+    }
+    release(&c);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -512,6 +531,7 @@ int main(void)
         cmocka_unit_test(test_long_sentences_are_cut),
         cmocka_unit_test(test_repetitions_have_ids_of_their_own),
         cmocka_unit_test(test_nothing_gives_nothing),
+        cmocka_unit_test(test_a_sender_may_cut_the_passages),
         cmocka_unit_test(test_config_is_checked),
         cmocka_unit_test(test_embedded_text),
         cmocka_unit_test(test_rows_are_condensed_to_their_new_words),

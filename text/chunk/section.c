@@ -40,7 +40,7 @@ static void add(struct section_finder *f, struct section s)
     s.head = f->head < s.begin ? f->head : s.begin;
     f->head = NONE;
     f->bare = NULL;
-    if (last != NULL && s.head == s.begin && last->is_bare == s.is_bare &&
+    if (last != NULL && !f->document->is_cut && s.head == s.begin && last->is_bare == s.is_bare &&
         slice_equal(last->heading, path)) {
         last->end = s.end;
         return;

@@ -21,6 +21,7 @@ static enum shoal_err put(struct slice source, enum document_format format, stru
     case DOCUMENT_TEXT: return plain__put(source, o);
     case DOCUMENT_MARKDOWN: return markdown__put(source, o, why);
     case DOCUMENT_HTML: return html_put(source, false, o, why);
+    case DOCUMENT_PASSAGES: return plain__put_passages(source, o);
     case DOCUMENT_BLOCKS: break;
     }
     return err_set(why, SHOAL_EINVAL, "unknown document format %d", (int)format);
@@ -47,12 +48,14 @@ enum shoal_err document_parse(struct slice source, enum document_format format, 
     }
     block_writer_init(&o, TEXT_BYTES_MAX);
     buf_init(&room, source.len);
-    source = front_matter__take(encoded_omit(without_bom(source), &room), &o);
+    source = encoded_omit(without_bom(source), &room);
+    source = format == DOCUMENT_PASSAGES ? source : front_matter__take(source, &o);
     enum shoal_err rc = room.failed != SHOAL_OK ? room.failed : put(source, format, &o, why);
     if (rc != SHOAL_OK) {
         goto done;
     }
     rc = block_writer_finish(&o, arena, out, why);
+    out->is_cut = format == DOCUMENT_PASSAGES;
 done:
     block_writer_release(&o);
     buf_release(&room);

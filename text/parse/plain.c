@@ -9,6 +9,7 @@
 #include "text/parse/plain.h"
 
 #include "base/scan.h"
+#include "base/scope.h"
 #include "text/block_look.h"
 #include "text/clean.h"
 #include "text/code_block.h"
@@ -421,5 +422,23 @@ enum shoal_err plain__put(struct slice source, struct block_writer *o)
     enum shoal_err rc = r.paragraph.failed != SHOAL_OK ? r.paragraph.failed : r.block.failed;
     buf_release(&r.paragraph);
     buf_release(&r.block);
+    return rc;
+}
+
+enum shoal_err plain__put_passages(struct slice source, struct block_writer *o)
+{
+    struct plain_reader r = { .source = source, .number = 1 };
+    SCOPED(buf_release) struct buf text = buf_make(o->text.max);
+    buf_init(&r.paragraph, SIZE_MAX / 2);
+    while (read_paragraph(&r) && r.paragraph.failed == SHOAL_OK && text.failed == SHOAL_OK) {
+        const struct line *first = (const void *)r.paragraph.data;
+        const size_t begin = (size_t)(first->text.data - source.data);
+        text.len = 0;
+        clean_lines(slice_make(first->text.data, r.at - begin), &text);
+        block_writer_place(o, 0, (struct place){ .line = first->number });
+        block_writer_text(o, BLOCK_PARAGRAPH, buf_slice(&text), 0, false);
+    }
+    const enum shoal_err rc = r.paragraph.failed != SHOAL_OK ? r.paragraph.failed : text.failed;
+    buf_release(&r.paragraph);
     return rc;
 }

@@ -8,5 +8,7 @@
 
 /* Puts what the source says into the writer. SHOAL_ENOMEM; SHOAL_ETOOBIG. */
 SHOAL_MUST_CHECK enum shoal_err plain__put(struct slice source, struct block_writer *o);
+/* The same without any guess: each paragraph is one block, with its lines as they stand. */
+SHOAL_MUST_CHECK enum shoal_err plain__put_passages(struct slice source, struct block_writer *o);
 
 #endif
