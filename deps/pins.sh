@@ -12,7 +12,7 @@ run_logged uv "$SCRATCH/install.log" \
 CLIENTS=tests/e2e/clients
 for name in deps/tools python/wheel scripts/linters tests/{requirements,e2e/hub_client} \
     bench/{requirements,optional,publishers,vectordbbench} \
-    $CLIENTS/{browser,client_1_9,client_1_21,frameworks,model_clients,openapi,ray}; do
+    $CLIENTS/{browser,client_1_9,client_1_21,frameworks,langgraph,model_clients,openapi,ray}; do
     python=$PYTHON_VERSION
     [ "$name" != bench/optional ] || python=$PEERS_PYTHON
     run_logged "$name.txt" "$SCRATCH/${name##*/}.log" \
