@@ -16,15 +16,16 @@ void http_response_field(struct http_response *res, const char *name, const char
     res->fields[res->fields_len++] = (struct http_answer_field){ .name = name, .value = value };
 }
 
-/* A page that was let in may read the answer. The others are kept out by a key, which they do not
- * have, or by their origin. */
+/* A page that was let in may read the answer with all its fields, such as the session. The others
+ * are kept out by a key, which they do not have, or by their origin. */
 static bool add_fields(struct MHD_Response *answer, const struct http_conn *c)
 {
     const struct http_response *res = &c->res;
     bool ok = res->content_type == NULL ||
               MHD_add_response_header(answer, "Content-Type", res->content_type) == MHD_YES;
     ok = ok && (c->server->config.cors_off || c->is_foreign ||
-                MHD_add_response_header(answer, "Access-Control-Allow-Origin", "*") == MHD_YES);
+                (MHD_add_response_header(answer, "Access-Control-Allow-Origin", "*") == MHD_YES &&
+                 MHD_add_response_header(answer, "Access-Control-Expose-Headers", "*") == MHD_YES));
     for (size_t i = 0; ok && i < res->fields_len; i++) {
         const struct http_answer_field *f = &res->fields[i];
         /* libmicrohttpd takes neither an empty value nor one with a tab, though HTTP has both. An

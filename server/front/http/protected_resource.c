@@ -93,7 +93,6 @@ void protected_resource_challenge(struct rest_call *call)
                    rest_credential(call->req).len > 0 ? "error=\"invalid_token\", " : "",
                    (int)origin.len, origin.data, resource_path(call->req, 0));
     http_response_field(call->res, "WWW-Authenticate", challenge);
-    http_response_field(call->res, "Access-Control-Expose-Headers", "WWW-Authenticate");
 }
 
 enum shoal_err rest_get_resource(struct rest_call *call)

@@ -52,6 +52,7 @@ static void test_options_allows_every_origin(void **state)
     assert_non_null(strstr(http_reply_field(&r, "Access-Control-Allow-Methods"), "PUT"));
     r = http_client_ask(&f->client, "GET /echo HTTP/1.1\r\n" HOST "\r\n");
     assert_string_equal(http_reply_field(&r, "Access-Control-Allow-Origin"), "*");
+    assert_string_equal(http_reply_field(&r, "Access-Control-Expose-Headers"), "*");
 }
 
 static void test_options_may_allow_none(void **state)
