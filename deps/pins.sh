@@ -20,7 +20,7 @@ for name in deps/tools python/wheel scripts/linters tests/{requirements,e2e/hub_
         --python-version "$python" --generate-hashes --no-header "${name##*/}.in" \
         -o "${name##*/}.txt"
 done
-for name in $CLIENTS/{js,mcp_js} console examples/limits/node; do
+for name in $CLIENTS/{js,mcp_js,openapi_js} console typescript examples/limits/node; do
     run_logged "$name/package-lock.json" "$SCRATCH/npm.log" npm update --prefix "$ROOT/$name" \
         --package-lock-only --omit-lockfile-registry-resolved --ignore-scripts --no-audit --no-fund
 done

@@ -67,7 +67,7 @@ REGISTRY = re.compile(
 # Cargo writes the registry's name into its lock files itself.
 REGISTRY_EXEMPT = "Cargo.lock"
 TEXT_SUFFIXES = (".c", ".h", ".cpp", ".hpp", ".py", ".sh", ".rs", ".txt", ".in", ".md", ".cmake",
-                 ".toml", ".json", ".yml", ".yaml", ".js", ".html", ".css", ".lock", "")
+                 ".toml", ".json", ".yml", ".yaml", ".js", ".ts", ".html", ".css", ".lock", "")
 
 
 def call_pattern(names) -> re.Pattern:

@@ -114,6 +114,11 @@ python_packages() {
     python=$(deps/venv.sh path tests/requirements.txt)/bin/python
 }
 
+npm_packages() {
+    deps/npm.sh build typescript >/dev/null &&
+        deps/npm.sh build tests/e2e/clients/openapi_js >/dev/null
+}
+
 # compile <preset> [<target>...]
 compile() {
     cmake --preset "$1" --log-level=WARNING >/dev/null &&
@@ -179,6 +184,7 @@ all)
     check checks scripts/test_checks.py
     check answers bench/test_answers.py
     must "Python packages" python_packages
+    must "npm packages" npm_packages
     must "build: the rest" end_beside
     must "wheel" pack_wheel
     # Tests spend much of their time waiting, so two more run than there are cores.

@@ -77,6 +77,107 @@ static void put_reference(struct json_writer *w, const char *name)
     json_member_str(w, "$ref", reference);
 }
 
+/* --- schemas that are given as text ----------------------------------------------------------- */
+
+/* JSON Schema lets an object have any members unless it says otherwise. But generators of clients
+ * take one that names none for an empty object. */
+static void put_any_members(struct json_writer *w)
+{
+    json_member_bool(w, "additionalProperties", true);
+}
+
+static bool is_word_object(struct json_value v)
+{
+    struct slice word;
+    return json_string(v, &word) && slice_is(word, "object");
+}
+
+/* Whether the schema allows an object, and says nothing of its members. */
+static bool is_free_object(struct json_value schema)
+{
+    struct json_value kinds;
+    struct json_value found;
+    if (!json_get(schema, "type", &kinds) || json_get(schema, "properties", &found) ||
+        json_get(schema, "additionalProperties", &found) ||
+        json_get(schema, "maxProperties", &found)) {
+        return false;
+    }
+    for (struct json_iter it = json_iter(kinds); json_next(&it, NULL, &found);) {
+        if (is_word_object(found)) {
+            return true;
+        }
+    }
+    return is_word_object(kinds);
+}
+
+static void put_copy(struct json_writer *w, struct json_value schema);
+
+static void write_copy(struct json_writer *w, struct json_value schema)
+{
+    json_begin_object(w);
+    put_copy(w, schema);
+    json_end_object(w);
+}
+
+/* `all` is an array or an object of schemas. */
+static void write_copies(struct json_writer *w, struct json_value all)
+{
+    const bool has_names = json_kind(all) == JSON_OBJECT;
+    struct slice name;
+    struct json_value one;
+    (has_names ? json_begin_object : json_begin_array)(w);
+    for (struct json_iter it = json_iter(all); json_next(&it, &name, &one);) {
+        if (has_names) {
+            json_key_slice(w, name);
+        }
+        write_copy(w, one);
+    }
+    (has_names ? json_end_object : json_end_array)(w);
+}
+
+/* Copies a schema, and says of each free object in it that it has any members. */
+static void put_copy(struct json_writer *w, struct json_value schema)
+{
+    struct slice key;
+    struct json_value v;
+    for (struct json_iter it = json_iter(schema); json_next(&it, &key, &v);) {
+        json_key_slice(w, key);
+        if (slice_is(key, "properties") || slice_is(key, "anyOf") || slice_is(key, "oneOf")) {
+            write_copies(w, v);
+        } else if (json_kind(v) == JSON_OBJECT &&
+                   (slice_is(key, "items") || slice_is(key, "additionalProperties"))) {
+            write_copy(w, v);
+        } else {
+            json_put_value(w, v);
+        }
+    }
+    if (is_free_object(schema)) {
+        put_any_members(w);
+    }
+}
+
+/* A schema that stands alone stays short, since language models read it. */
+static void put_text(struct json_writer *w, const char *schema, const struct json_components *c)
+{
+    const size_t len = strlen(schema);
+    assert(len >= 2 && schema[0] == '{' && schema[len - 1] == '}');
+    if (c == NULL || strstr(schema, "\"object\"") == NULL) {
+        if (len > 2) {
+            json_put_raw(w, slice_make(schema + 1, len - 2));
+        }
+        return;
+    }
+    struct json_doc *doc = NULL;
+    const enum shoal_err rc = json_parse(slice_make(schema, len), &doc, NULL);
+    assert(rc != SHOAL_EPARSE);
+    if (rc != SHOAL_OK) {
+        w->out->failed = rc;
+        return;
+    }
+    put_copy(w, json_root(doc));
+    json_free(doc);
+}
+
 /* --- keys ------------------------------------------------------------------------------------- */
 
 /* Returns the type that a standard putter implies, unless the key names another. */
@@ -259,6 +360,9 @@ static void put_object(struct json_writer *w, const struct json_type *t,
 {
     json_member_str(w, "type", "object");
     if (t->keys_len == 0 && variant == NULL) {
+        if (c != NULL && !t->is_closed) {
+            put_any_members(w);
+        }
         return;
     }
     json_key(w, "properties");
@@ -310,11 +414,7 @@ static void put_definition(struct json_writer *w, const struct json_type *t,
                            struct json_components *c)
 {
     if (t->schema != NULL) {
-        const size_t len = strlen(t->schema);
-        assert(len >= 2 && t->schema[0] == '{' && t->schema[len - 1] == '}');
-        if (len > 2) {
-            json_put_raw(w, slice_make(t->schema + 1, len - 2));
-        }
+        put_text(w, t->schema, c);
         if (t == &json_u64_type) {
             put_int64(w, c);
         }

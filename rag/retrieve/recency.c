@@ -66,7 +66,8 @@ static enum shoal_err take_recency(struct json_reader *r, struct json_value v, v
     return JSON_READ_CLOSED(r, v, recency_keys, out);
 }
 
-const struct json_type recency_type = { JSON_OBJECT_TYPE(struct passages_recency, recency_keys),
+const struct json_type recency_type = { .name = "Recency",
+                                        JSON_OBJECT_TYPE(struct passages_recency, recency_keys),
                                         .take = take_recency };
 
 /* --- times ------------------------------------------------------------------------------------ */

@@ -201,7 +201,8 @@ static const struct json_key signal_keys[] = {
       .description = "The weight of the path and the title of its document." },
     { KEY("reranker", SIGNAL_RERANKER), .description = "The weight of the reranker's score." },
 };
-const struct json_type signals_type = { JSON_OBJECT_TYPE(float[SIGNALS], signal_keys) };
+const struct json_type signals_type = { .name = "Signals",
+                                        JSON_OBJECT_TYPE(float[SIGNALS], signal_keys) };
 
 enum shoal_err signals_take_weights(struct json_reader *r, struct json_value v, void *out)
 {

@@ -113,6 +113,15 @@ def test_every_field_and_parameter_is_described(text):
             if not one.get("description", "").endswith(".")] == []
 
 
+def test_every_object_says_which_members_it_may_have(text):
+    """Generators of clients take an object that is silent about them for an empty one."""
+    of_objects = [schema for schema in objects(json.loads(text))
+                  if isinstance(kinds := schema.get("type"), (str, list)) and "object" in kinds]
+    assert len(of_objects) > 500
+    assert [schema for schema in of_objects
+            if not schema.keys() & {"properties", "additionalProperties", "maxProperties"}] == []
+
+
 def test_the_default_length_of_an_answer_is_stated(api):
     header = (ROOT / "rag/answer/prompt.h").read_text()
     tokens = re.search(r"PROMPT_WRITER_TOKENS_DEFAULT (\d+)", header)[1]

@@ -162,8 +162,8 @@ static void put_stream(struct json_writer *w, const struct entry *e)
         KV_OBJECT("data", KV("type", "string"), KV("description", "The event."),
                   KV("contentMediaType", "application/json"),
                   KV_SCHEMA("contentSchema", event, e->components)));
-    JSON_ADD(w,
-             KV_OBJECT("text/event-stream", KV_OBJECT("schema", KV("type", "object"), properties)));
+    JSON_ADD(w, KV_OBJECT("text/event-stream", KV_OBJECT("schema", KV("type", "object"), properties,
+                                                         KV_ARRAY("required", KV(NULL, "data")))));
 }
 
 static void put_reply(struct json_writer *w, const void *entry)
