@@ -178,3 +178,42 @@ const struct json_type filter_clauses_type = {
     .is_closed = true,
     JSON_KEYS(clause_keys),
 };
+
+/* --- the short form --------------------------------------------------------------------------- */
+
+static const struct json_type value_type = {
+    .name = "FilterValue",
+    .description = "1 equals 1.0, and a text with a date and a time equals that moment in any time "
+                   "zone. Null equals a field that is missing, null or an empty list.",
+    JSON_CHOICES(&json_slice_type, &json_f64_type, &json_bool_type, &json_null_type),
+};
+static const struct json_key comparison_keys[] = {
+    { JSON_FIELD_BY_OPT("$eq", value_type), .description = "A value equals this one." },
+    { JSON_FIELD_BY_OPT("$ne", value_type), .description = "No value equals this one." },
+    { JSON_FIELD_BY_OPT("$gt", filter_bound_type), .description = "More or later than this." },
+    { JSON_FIELD_BY_OPT("$gte", filter_bound_type), .description = "At least this." },
+    { JSON_FIELD_BY_OPT("$lt", filter_bound_type), .description = "Less or earlier than this." },
+    { JSON_FIELD_BY_OPT("$lte", filter_bound_type), .description = "At most this." },
+    { JSON_FIELD_BY_OPT("$in", *JSON_ARRAY_OF(&value_type)),
+      .description = "A value is among these." },
+    { JSON_FIELD_BY_OPT("$nin", *JSON_ARRAY_OF(&value_type)),
+      .description = "No value is among these." },
+};
+static const struct json_type comparison_type = {
+    .name = "Comparison",
+    .description = "All of these hold for the field.",
+    .is_closed = true,
+    JSON_KEYS(comparison_keys),
+};
+static const struct json_type short_type = {
+    .name = "ShortFilter",
+    .description = "All members hold. Each is a field with a value or a comparison, or `$and` or "
+                   "`$or` with a list of filters. The fields are those of a document's metadata, "
+                   "or of a point's payload.",
+    .values = JSON_ANY_OF(&value_type, &comparison_type, JSON_ARRAY_OF(&filter_either_type)),
+};
+const struct json_type filter_either_type = {
+    .name = "AnyFilter",
+    .description = "Clauses with conditions, or the short form.",
+    JSON_CHOICES(&filter_clauses_type, &short_type),
+};

@@ -7,9 +7,10 @@
 
 #include "base/json/json_schema.h"
 
-/* These two contain themselves, so they can only be written as components. */
+/* These contain themselves, so they can only be written as components. */
 extern const struct json_type filter_clauses_type;
 extern const struct json_type filter_condition_type;
+extern const struct json_type filter_either_type; /* clauses, or the short form */
 
 extern const struct json_type filter_path_type;  /* into a payload */
 extern const struct json_type filter_bound_type; /* a number or a date */

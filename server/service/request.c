@@ -1,19 +1,31 @@
 #include "server/service/request.h"
 
+#include "base/point/shared_member.h"
 #include "base/scope.h"
 #include "server/auth/ticket.h"
 #include "server/service/filter_schema.h"
-#include "shard/filter/filter.h"
+#include "shard/filter/filter_short.h"
 
 const struct json_type request_filter_type = { .schema = "{\"type\":\"object\"}",
-                                               .in_full = &filter_clauses_type,
-                                               .description =
-                                                   "Only the points that match this filter." };
+                                               .in_full = &filter_either_type,
+                                               .description = "Only what matches this filter." };
+
+static enum shoal_err take_filter(struct json_reader *r, struct json_value v, const char *within,
+                                  const struct filter **out)
+{
+    TRY(filter_parse_either(v, within, r->arena, out, r->why));
+    return ticket_hide_spent(out, r->arena);
+}
 
 enum shoal_err request_take_filter(struct json_reader *r, struct json_value v, void *filter_out)
 {
-    TRY(filter_parse(v, r->arena, filter_out, r->why));
-    return ticket_hide_spent(filter_out, r->arena);
+    return take_filter(r, v, SHARED_MEMBER, filter_out);
+}
+
+enum shoal_err request_take_point_filter(struct json_reader *r, struct json_value v,
+                                         void *filter_out)
+{
+    return take_filter(r, v, NULL, filter_out);
 }
 
 static enum shoal_err no_id(struct json_reader *r, struct json_value v)

@@ -42,9 +42,13 @@ extern const struct json_type request_shard_key_type; /* one or several */
 json_take_fn request_take_id;
 extern const struct json_type request_id_type;
 
-json_take_fn request_take_filter;
+/* These read a filter of either form (shard/filter/filter_short.h). The names of a short one are
+ * fields of a document's metadata, or of a point's payload. */
+json_take_fn request_take_filter, request_take_point_filter;
 extern const struct json_type request_filter_type;
 #define REQUEST_FILTER(key, s, member) \
     JSON_FIELD_AS(key, s, member, request_filter_type), .take = request_take_filter
+#define REQUEST_POINT_FILTER(key, s, member) \
+    JSON_FIELD_AS(key, s, member, request_filter_type), .take = request_take_point_filter
 
 #endif

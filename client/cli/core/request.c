@@ -228,9 +228,10 @@ static void put_filter(struct json_writer *w, const void *options)
     const char *tenant = config_string(options, "tenant");
     const char *filter = config_string(options, "filter");
     if (tenant != NULL) {
-        JSON_ADD(w, KV_OBJECT("filter", KV_ARRAY("must", CLI_MATCH("tenant", "value", tenant),
-                                                 KV_IF(filter != NULL,
-                                                       KV_RAW(NULL, slice_from_str(filter))))));
+        const struct json_kv own = KV_ARRAY("must", CLI_MATCH("tenant", "value", tenant));
+        const struct json_kv both = KV_ARRAY("$and", KV_OBJECT(NULL, own),
+                                             KV_RAW(NULL, slice_from_str(filter)));
+        JSON_ADD(w, KV_OBJECT("filter", filter == NULL ? own : both));
     } else if (filter != NULL) {
         JSON_ADD(w, KV_RAW("filter", slice_from_str(filter)));
     }

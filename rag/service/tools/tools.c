@@ -26,10 +26,10 @@ static const struct tool_field no_fields[] = { { 0 } };
 #define SEARCH_TEXT .name = "text", .description = "A question or some words.", .is_required = true
 #define SEARCH_GLOB \
     GLOB, .description = "Only these paths, in any folder: *.{c,h}, docs/api, !tests"
-#define SEARCH_FILTER                                                                          \
-    FILTER, .description =                                                                     \
-                "Qdrant's: {\"must\":[{\"key\":\"metadata.NAME\",\"match\":{\"value\":1}}]}; " \
-                "also any, prefix, substring"
+#define SEARCH_FILTER                                                                              \
+    FILTER, .description =                                                                         \
+                "By metadata: {\"author\":\"Ann\",\"year\":{\"$gte\":2020}}; also $in, $ne, $or, " \
+                "or Qdrant's form"
 
 static const struct tool_field recency_fields[] = {
     { .name = "half_life", .description = "In seconds; 0: off.", .takes_zero = true }, { 0 }

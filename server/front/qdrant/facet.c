@@ -34,7 +34,7 @@ static const struct json_key facet_keys[] = {
       .description = "The field whose values are counted. It needs a payload index." },
     { REST_TO_LIMIT("limit", struct query_facet, limit),
       .description = "How many values are returned; 10 by default." },
-    { REQUEST_FILTER("filter", struct query_facet, filter) },
+    { REQUEST_POINT_FILTER("filter", struct query_facet, filter) },
     { JSON_FIELD_OPT("exact", struct facet_body, exact),
       .description = "Counts are always exact. Strict mode may refuse `true`." },
     { REQUEST_SHARD_KEY },

@@ -14,7 +14,7 @@
 #define SAMPLE_QUICK_MAX 256
 
 static const struct json_key matrix_keys[] = {
-    { REQUEST_FILTER("filter", struct query_sample, filter) },
+    { REQUEST_POINT_FILTER("filter", struct query_sample, filter) },
     { JSON_FIELD_OPT("sample", struct query_sample, len), .min = 2, .max = SEARCH_K_MAX,
       .description = "How many points are sampled; 10 by default." },
     { REST_TO_LIMIT("limit", struct query_sample, near),

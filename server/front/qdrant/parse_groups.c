@@ -68,7 +68,7 @@ static enum shoal_err take_lookup(struct json_reader *r, struct json_value v, vo
     }
 /* What was there before points/query has no defaults. */
 #define OLDER_KEYS                                                            \
-    { REQUEST_FILTER("filter", struct query_node, filter) },                  \
+    { REQUEST_POINT_FILTER("filter", struct query_node, filter) },            \
         { REST_TO_PARAMS("params", struct query_node, params) },              \
         { REST_TO_LIMIT("limit", struct query_node, limit), .required = true, \
           .description = "The maximum number of groups that are returned." }, \

@@ -4,7 +4,7 @@
 
 /* What all three have. A limit is required. */
 #define LEGACY_KEYS                                                                          \
-    { REQUEST_FILTER("filter", struct query_node, filter) },                                 \
+    { REQUEST_POINT_FILTER("filter", struct query_node, filter) },                           \
         { REST_TO_PARAMS("params", struct query_node, params) },                             \
         { REST_TO_LIMIT("limit", struct query_node, limit), .required = true,                \
           .description =                                                                     \

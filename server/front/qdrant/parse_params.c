@@ -57,7 +57,7 @@ static const struct json_type quantization_type = {
 };
 
 static const struct json_key idf_keys[] = {
-    { REQUEST_FILTER("corpus", struct query_params, idf_corpus), .required = true,
+    { REQUEST_POINT_FILTER("corpus", struct query_params, idf_corpus), .required = true,
       .description = "The points that are counted." },
 };
 static const struct json_type idf_type = { JSON_KEYS(idf_keys) };

@@ -67,7 +67,7 @@ SHOAL_MUST_CHECK enum shoal_err rest_read_query(struct json_reader *r, struct js
       .description = "Searches that run first. The query ranks only the points that they find." }, \
         { JSON_BY("query", rest_take_kind), .type = &qdrant_query_type,                            \
           .description = "The query. Without it, points come in the order of their ids." },        \
-        { REST_USING }, { REQUEST_FILTER("filter", struct query_node, filter) },                   \
+        { REST_USING }, { REQUEST_POINT_FILTER("filter", struct query_node, filter) },             \
         { REST_TO_PARAMS("params", struct query_node, params) },                                   \
         { REST_TO_LIMIT("limit", struct query_node, limit),                                        \
           .description = "The most hits, or groups, that are returned; 10 by default." },          \

@@ -37,7 +37,7 @@ static const struct json_key scroll_keys[] = {
       .description = "The `next_page_offset` of the previous page." },
     { REST_TO_LIMIT("limit", struct rest_scroll, limit),
       .description = "The page size; 10 by default." },
-    { REQUEST_FILTER("filter", struct rest_scroll, filter) },
+    { REQUEST_POINT_FILTER("filter", struct rest_scroll, filter) },
     { REST_TO_SELECT("with_payload", struct rest_scroll, payload),
       .description = "What is returned of each payload; all by default." },
     { REST_TO_SPACES("with_vector", struct rest_scroll, spaces) },
@@ -67,7 +67,7 @@ enum shoal_err rest_parse_scroll(struct json_reader *r, struct json_value body,
 /* --- count ---------------------------------------------------------------------------------- */
 
 static const struct json_key count_keys[] = {
-    { REQUEST_FILTER("filter", struct rest_count, filter) },
+    { REQUEST_POINT_FILTER("filter", struct rest_count, filter) },
     { JSON_FIELD_OPT("exact", struct rest_count, exact),
       .description = "Counts are exact either way. Strict mode may refuse `true`, the default." },
     { JSON_FIELD_OPT("estimate", struct rest_count, estimate),

@@ -3,6 +3,8 @@
 
 #include "base/json/json_literal.h"
 #include "base/scope.h"
+#include "shard/filter/filter_audit.h"
+#include "shard/filter/filter_short.h"
 #include "shard/state/payload.h"
 
 #include <assert.h>
@@ -286,7 +288,7 @@ static const struct json_key upsert_keys[] = {
       .type = JSON_ENUM("upsert", "insert_only", "update_only"),
       .description =
           "`insert_only` skips points that exist, `update_only` new ones; `upsert` by default." },
-    { REQUEST_FILTER("update_filter", struct upsert, op.filter),
+    { REQUEST_POINT_FILTER("update_filter", struct upsert, op.filter),
       .description = "A point that exists is replaced only if it matches." },
     { REQUEST_SHARD_KEY },
 };
@@ -337,7 +339,7 @@ static enum shoal_err take_new_vectors(struct json_reader *r, struct json_value 
 static const struct json_key update_vectors_keys[] = {
     { JSON_BY("points", take_new_vectors), .required = true, .type = JSON_ARRAY_OF(&new_point_type),
       .description = "Up to 65,536 points. With `wait=true`, a missing one gives status 404." },
-    { REQUEST_FILTER("update_filter", struct op, filter),
+    { REQUEST_POINT_FILTER("update_filter", struct op, filter),
       .description = "A point is changed only if it matches." },
     { REQUEST_SHARD_KEY },
 };
@@ -378,7 +380,12 @@ static enum shoal_err select_filter(struct json_reader *r, struct json_value v, 
 {
     struct selection *s = out;
     s->filter = true;
-    return request_take_filter(r, v, &s->op->filter);
+    TRY(request_take_point_filter(r, v, &s->op->filter));
+    /* Qdrant's clients select all points by a clause without a condition, so only that may. */
+    struct filter_keys keys = { .known = (const char *const[]){ NULL } };
+    return filter_is_short(v) && filter_always_holds(s->op->filter, &keys)
+               ? err_refuse(r->why, "must have a condition; this one matches everything")
+               : SHOAL_OK;
 }
 
 /* What every such body has. Exactly one of "points" and "filter" is to be given. */

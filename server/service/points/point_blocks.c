@@ -2,7 +2,6 @@
 
 #include "base/scope.h"
 #include "index/sparse/sparse.h"
-#include "server/auth/ticket.h"
 #include "server/service/points/point_calls.h"
 #include "server/service/points/points.h"
 #include "server/service/request.h"
@@ -39,8 +38,11 @@ static enum shoal_err read_filter(struct call *call, struct slice text, const st
     if (text.len == 0) {
         return SHOAL_OK;
     }
-    TRY(filter_parse_text(text, call->arena, out, &call->why));
-    return ticket_hide_spent(out, call->arena);
+    SCOPED(json_free) struct json_doc *doc = NULL;
+    struct json_reader r = { .arena = call->arena, .why = &call->why };
+    enum shoal_err rc = json_parse(text, &doc, &call->why);
+    rc = rc == SHOAL_OK ? request_take_point_filter(&r, json_root(doc), out) : rc;
+    return rc == SHOAL_OK ? rc : err_at(&call->why, rc, "filter");
 }
 
 /* --- upserts ---------------------------------------------------------------------------------- */
