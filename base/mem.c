@@ -3,6 +3,7 @@
 #include "base/mem.h"
 
 #include "base/mem_cache.h"
+#include "base/mem_sparse.h"
 #include "base/old_glibc.h"
 
 #include <malloc.h>
@@ -69,6 +70,42 @@ void *mem_calloc(size_t n, size_t size)
         count(1);
     }
     return block;
+}
+
+/* Returns whether the kernel has dropped the pages, which then read as zeros. It refuses locked
+ * ones, and an emulator may only pretend. */
+static bool drop_pages(volatile char *pages, size_t len)
+{
+    pages[len - 1] = 1;
+    return madvise((void *)pages, len, MADV_DONTNEED) == 0 && pages[len - 1] == 0;
+}
+
+static void *with_zeros(char *block, size_t size)
+{
+    if (block == NULL) {
+        return NULL;
+    }
+    const size_t page = (size_t)sysconf(_SC_PAGESIZE);
+    const size_t head = (page - ((uintptr_t)block % page)) % page;
+    const size_t pages_len = size < MEM_CACHE_BLOCK_MIN ? 0 : (size - head) / page * page;
+    if (pages_len == 0 || !drop_pages(block + head, pages_len)) {
+        return memset(block, 0, size);
+    }
+    memset(block, 0, head);
+    memset(block + head + pages_len, 0, size - head - pages_len);
+    return block;
+}
+
+void *mem_sparse(size_t size)
+{
+    return with_zeros(mem_alloc(size), size);
+}
+
+void *mem_sparse_calloc(size_t n, size_t size)
+{
+    size_t total;
+    const bool is_large = size_mul(n, size, &total) && total >= MEM_CACHE_BLOCK_MIN;
+    return is_large ? with_zeros(malloc(total), total) : calloc(n, size);
 }
 
 void *mem_array(size_t n, size_t size)

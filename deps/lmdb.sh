@@ -7,8 +7,9 @@
 # shellcheck source=deps/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
 
+# base/mem_sparse.h explains the replacement of calloc.
 FLAGS=(-std=gnu17 -O2 -g1 -w -fPIC -fno-strict-aliasing -fstack-protector-strong
-    -fvisibility=hidden)
+    -fvisibility=hidden -Dcalloc=mem_sparse_calloc)
 
 compile() {
     local source=$FINAL.work/lib

@@ -3,6 +3,7 @@
  * parked here. It blocks in no call, so whichever source has news is heard at once. */
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/mem_sparse.h"
 #include "server/catalog/catalog_map.h"
 #include "server/catalog/catalog_tenants.h"
 #include "server/catalog/cluster_version.h"
@@ -398,7 +399,7 @@ enum shoal_err directory_open(const struct directory_config *config, struct dire
                               struct errbuf *why)
 {
     *out = NULL;
-    SCOPED(directory_close) struct directory *d = mem_calloc(1, sizeof(*d));
+    SCOPED(directory_close) struct directory *d = mem_sparse(sizeof(*d));
     TRY_ALLOC(d);
     d->jobs = (struct job_group){ .report = directory__report_job, .arg = d };
     mutex_init(&d->mutex);

@@ -6,10 +6,42 @@
 #include <cmocka.h>
 
 #include "base/mem.h"
+#include "base/mem_sparse.h"
 
 #include <malloc.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <unistd.h>
 
 #define LARGE (1u << 20)
+
+/* The block that was just freed is likely to come back, with what was written to it. */
+static void test_a_sparse_block_is_zeros_that_take_no_memory(void **state)
+{
+    (void)state;
+    (void)mallopt(M_MMAP_THRESHOLD, 4 * LARGE);
+    (void)mallopt(M_TRIM_THRESHOLD, 8 * LARGE);
+    const size_t page = (size_t)sysconf(_SC_PAGESIZE);
+    const size_t sizes[] = { 1, page + 1, LARGE, LARGE + 1, LARGE - 17, LARGE };
+    for (size_t i = 0; i < sizeof(sizes) / sizeof(sizes[0]); i++) {
+        char *used = mem_alloc(sizes[i]);
+        assert_non_null(used);
+        memset(used, 0xff, sizes[i]);
+        mem_free(used);
+        char *block = mem_sparse(sizes[i]);
+        assert_non_null(block);
+        if (sizes[i] > LARGE / 2) {
+            char *middle = block + (LARGE / 2);
+            unsigned char resident = 1;
+            assert_int_equal(mincore(middle - ((uintptr_t)middle % page), page, &resident), 0);
+            assert_int_equal(resident & 1, 0);
+        }
+        assert_true(block[0] == 0 && memcmp(block, block + 1, sizes[i] - 1) == 0);
+        mem_free(block);
+    }
+    assert_null(mem_sparse(0));
+    assert_null(mem_sparse_calloc(SIZE_MAX, 2));
+}
 
 /* glibc maps the first large block, and takes the next from the heap, where it stays. */
 static void test_large_blocks_go_back_again_and_again(void **state)
@@ -62,6 +94,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_large_blocks_go_back_again_and_again),
         cmocka_unit_test(test_a_reader_in_order_is_read_ahead_of_farther_and_farther),
+        cmocka_unit_test(test_a_sparse_block_is_zeros_that_take_no_memory),
     };
     return cmocka_run_group_tests_name("mem", tests, NULL, NULL);
 }
