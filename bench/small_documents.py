@@ -51,7 +51,7 @@ def cpu_with_workers_s(server: Server) -> float:
     seconds = server.cpu_s() + sum(map(int, ended)) / os.sysconf("SC_CLK_TCK")
     for children in process.glob("task/*/children"):
         for child in children.read_text().split():
-            if Path(f"/proc/{child}/comm").read_text() == "shoal-extract\n":
+            if Path(f"/proc/{child}/comm").read_text().startswith("shoal-extract"):
                 seconds += cpu_s(int(child))
     return seconds
 

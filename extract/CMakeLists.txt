@@ -8,7 +8,8 @@ set(caller child.c extract.c pipe.c reader.c)
 file(GLOB pool parser/batch.c parser/pool.c)
 file(GLOB_RECURSE converters CONFIGURE_DEPENDS *.c)
 list(TRANSFORM caller PREPEND "${CMAKE_CURRENT_SOURCE_DIR}/")
-list(REMOVE_ITEM converters ${caller} ${pool} "${CMAKE_CURRENT_SOURCE_DIR}/main_extract.c")
+list(REMOVE_ITEM converters ${caller} ${pool} "${CMAKE_CURRENT_SOURCE_DIR}/main_extract.c"
+    "${CMAKE_CURRENT_SOURCE_DIR}/main_extract_text.c")
 
 shoal_room(extract
     DEPENDS base
@@ -32,6 +33,12 @@ shoal_program(shoal-extract
 set(destination "${CMAKE_INSTALL_LIBEXECDIR}/shoal")
 set_target_properties(shoal-extract PROPERTIES INSTALL_RPATH "$ORIGIN")
 shoal_install(shoal-extract "${destination}")
+shoal_program(shoal-extract-text
+    SOURCES main_extract_text.c
+    ROOMS extract_kinds)
+target_link_options(shoal-extract-text PRIVATE LINKER:--as-needed)
+add_dependencies(shoal-extract shoal-extract-text)
+shoal_install(shoal-extract-text "${destination}")
 install(IMPORTED_RUNTIME_ARTIFACTS Shoal::pdfium LIBRARY DESTINATION "${destination}")
 if(IS_DIRECTORY "${SHOAL_PDFIUM_DIR}/licenses")
     install(DIRECTORY "${SHOAL_PDFIUM_DIR}/licenses/"

@@ -6,6 +6,7 @@
 #include "base/sibling.h"
 #include "base/wait.h"
 #include "extract/extract.h"
+#include "extract/pipe.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -14,6 +15,7 @@
 #include <signal.h>
 #include <spawn.h>
 #include <stdatomic.h>
+#include <stdio.h>
 #include <sys/socket.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -96,6 +98,17 @@ enum shoal_err extract_check(struct errbuf *why)
     return sibling_find(&shoal_extract, program, sizeof(program), why);
 }
 
+/* Texts are parsed by the program's smaller companion, NAME-text. A program that stands in for
+ * shoal-extract has none, and gets the texts itself. */
+static void prefer_text_program(char program[PATH_MAX])
+{
+    char smaller[PATH_MAX];
+    const int len = snprintf(smaller, sizeof(smaller), "%s-text", program);
+    if (len > 0 && len < PATH_MAX && access(smaller, X_OK) == 0) {
+        memcpy(program, smaller, (size_t)len + 1);
+    }
+}
+
 enum shoal_err child__start(const char *mode, const struct extract_source *source,
                             struct extract_child *out, struct errbuf *why)
 {
@@ -103,6 +116,9 @@ enum shoal_err child__start(const char *mode, const struct extract_source *sourc
     char *arguments[] = { program, (char *)mode, NULL, NULL, NULL, NULL, NULL };
     int ends[2];
     TRY(sibling_find(&shoal_extract, program, sizeof(program), why));
+    if (strcmp(mode, PIPE_VERSION_WORKER) == 0) {
+        prefer_text_program(program);
+    }
     if (source != NULL) {
         arguments[2] = (char *)(source->name != NULL ? source->name : "");
         arguments[3] = (char *)(source->type != NULL ? source->type : "");
