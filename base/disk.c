@@ -1,6 +1,7 @@
 #include "base/disk.h"
 
 #include "base/log.h"
+#include "base/temporary_directory.h"
 
 #include <assert.h>
 #include <dirent.h>
@@ -62,6 +63,13 @@ enum shoal_err disk_data_path(const char *name, char out[DISK_PATH_MAX], struct 
                          "there is no place for %s: set HOME or XDG_DATA_HOME", name);
 }
 
+static enum shoal_err sync_open(int fd, const char *path, struct errbuf *why)
+{
+    return temporary_directory_holds(path) || fsync(fd) == 0
+               ? SHOAL_OK
+               : err_errno(why, errno, "cannot sync %s", path);
+}
+
 /* Opens, syncs, closes: for files and for directories. */
 static enum shoal_err sync_path(const char *path, int flags, struct errbuf *why)
 {
@@ -69,7 +77,7 @@ static enum shoal_err sync_path(const char *path, int flags, struct errbuf *why)
     if (fd < 0) {
         return err_errno(why, errno, "cannot open %s", path);
     }
-    enum shoal_err rc = fsync(fd) == 0 ? SHOAL_OK : err_errno(why, errno, "cannot sync %s", path);
+    enum shoal_err rc = sync_open(fd, path, why);
     close(fd);
     return rc;
 }
@@ -91,6 +99,9 @@ static void parent_of(const char *path, char out[DISK_PATH_MAX])
 static enum shoal_err sync_name(const char *path, bool made, struct errbuf *why)
 {
     char dir[DISK_PATH_MAX];
+    if (temporary_directory_holds(path)) {
+        return SHOAL_OK;
+    }
     parent_of(path, dir);
     return made || access(dir, R_OK) == 0 ? sync_path(dir, O_RDONLY | O_DIRECTORY, why) : SHOAL_OK;
 }
@@ -235,7 +246,7 @@ static enum shoal_err write_all(int fd, const char *path, const char *data, size
     if (error != 0) {
         return err_errno(why, error, "cannot write %s", path);
     }
-    return fsync(fd) == 0 ? SHOAL_OK : err_errno(why, errno, "cannot sync %s", path);
+    return sync_open(fd, path, why);
 }
 
 static enum shoal_err real_write_whole(void *arg, const char *path, const void *data, size_t len,

@@ -68,8 +68,8 @@ struct transport_tls;
 enum shoal_err backend_remote_dial(const char *url, const struct transport_tls *tls,
                                    const struct clock *clock, struct backend **out,
                                    struct errbuf *why);
-/* `dir` is what follows "file://". In libshoal this answers SHOAL_EUNSUPPORTED; the library with
- * the engine answers for real. */
+/* `dir` is what follows "file://", or NULL for a temporary database. In libshoal this answers
+ * SHOAL_EUNSUPPORTED; the library with the engine answers for real. */
 enum shoal_err backend_embedded_open(const char *dir, const struct shoal_options *options,
                                      const struct clock *clock, struct backend **out,
                                      struct errbuf *why);

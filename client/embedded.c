@@ -5,6 +5,7 @@
  * What needs a model starts a generator in a process of its own (embedded_models.h).
  *
  * Parts, each standing on those before it; they go the other way round:
+ *     temporary                                the directory, if the caller names none
  *     metrics, transport, peers, models        what the engine is given
  *     engine                                   log, catalog, shards, gateway
  *     backups                                  of its snapshots
@@ -15,6 +16,7 @@
 #include "base/metrics.h"
 #include "base/rand.h"
 #include "base/scope.h"
+#include "base/temporary_directory.h"
 #include "client/backend.h"
 #include "client/block.h"
 #include "client/embedded_models.h"
@@ -38,6 +40,7 @@
 
 struct embedded {
     struct backend base;
+    struct temporary_directory *temporary; /* NULL: the directory is the caller's */
     const struct clock *clock;
     struct metrics *metrics;
     struct transport *transport;
@@ -193,6 +196,7 @@ static void embedded_close(struct backend *b)
     }
     metrics_free(e->metrics);
     session_release(&e->session);
+    temporary_directory_free(e->temporary);
     mem_free(e);
 }
 SCOPE_POINTER(struct backend, embedded_close);
@@ -281,7 +285,7 @@ enum shoal_err backend_embedded_open(const char *dir, const struct shoal_options
 {
     static pthread_once_t once = PTHREAD_ONCE_INIT;
     *out = NULL;
-    if (dir[0] != '/') {
+    if (dir != NULL && dir[0] != '/') {
         return err_set(why, SHOAL_EINVAL, "file://%s: give the whole path, file:///DIR", dir);
     }
     struct embedded *e = mem_calloc(1, sizeof(*e));
@@ -291,6 +295,10 @@ enum shoal_err backend_embedded_open(const char *dir, const struct shoal_options
     session_init(&e->session);
     e->clock = clock;
     (void)pthread_once(&once, be_quiet);
+    if (dir == NULL) {
+        TRY_PREFIX(temporary_directory_new(&e->temporary, why), why, "a temporary database");
+        dir = temporary_directory_path(e->temporary);
+    }
     TRY_PREFIX(open_engine(e, dir, why), why, "file://%s", dir);
     TRY_PREFIX(open_backups(e, dir, why), why, "file://%s", dir);
     TRY_PREFIX(open_routes(e, why), why, "file://%s", dir);

@@ -68,7 +68,9 @@ int shoal_open(const char *url, const struct shoal_options *options, struct shoa
                                 given.no_local_models;
     const bool is_http = url != NULL &&
                          (strncmp(url, "http://", 7) == 0 || strncmp(url, "https://", 8) == 0);
-    if (key != NULL && url != NULL && strncmp(url, "file://", 7) == 0) {
+    const bool is_temporary = url != NULL && strcmp(url, "temporary://") == 0;
+    const bool is_embedded = is_temporary || (url != NULL && strncmp(url, "file://", 7) == 0);
+    if (key != NULL && is_embedded) {
         return handle__finish(err_set(&err, SHOAL_EUNSUPPORTED,
                                       "a data directory has no API keys, only a server has"),
                               &err, why);
@@ -89,13 +91,14 @@ int shoal_open(const char *url, const struct shoal_options *options, struct shoa
     } else if (url == NULL) {
         rc = err_set(&err, SHOAL_EINVAL,
                      "an address is needed: shoal://HOST:PORT or file:///DIR, or http://HOST:PORT");
-    } else if (chooses_models && strncmp(url, "file://", 7) != 0) {
+    } else if (chooses_models && !is_embedded) {
         rc = err_set(&err, SHOAL_EUNSUPPORTED,
                      "a server has its own models; start it with --provider or --models");
     } else if (strncmp(url, "shoal://", 8) == 0) {
         rc = backend_remote_open(url + 8, db->clock, &db->backend, &err);
-    } else if (strncmp(url, "file://", 7) == 0) {
-        rc = backend_embedded_open(url + 7, &given, db->clock, &db->backend, &err);
+    } else if (is_embedded) {
+        rc = backend_embedded_open(is_temporary ? NULL : url + 7, &given, db->clock, &db->backend,
+                                   &err);
     } else if (is_http) {
         rc = backend_http_open(url, &db->backend, &err);
     } else {

@@ -30,7 +30,7 @@ def url_of(where: str | os.PathLike[str]) -> str:
         as_folder = f"for a directory of this name, ./{name}"
         if name == ":memory:":
             raise InvalidRequest(
-                f"there is no database in memory; give a temporary directory or, {as_folder}"
+                f"for a temporary database, write shoal.open() without a path or, {as_folder}"
             )
         if BROKEN_SCHEME.match(name) or HOST.fullmatch(name.strip()):
             raise InvalidRequest(

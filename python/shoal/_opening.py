@@ -7,6 +7,7 @@ from collections.abc import Sequence
 from ._address import warn_among_files
 from ._connection import Connection
 from ._shared import SharedConnection
+from ._temporary import TEMPORARY, TemporaryConnection
 from .errors import InvalidRequest
 
 
@@ -22,10 +23,11 @@ def connect(
     if providers is not None and not isinstance(providers, str):
         providers = " ".join(providers)
     if shared:
+        if url == TEMPORARY:
+            raise InvalidRequest("a temporary database cannot be shared; give a directory")
         if api_key is not None:
             raise InvalidRequest("a shared directory takes no `api_key`; use `acting_for`")
         return SharedConnection(url, timeout, providers, local_models, model)
     warn_among_files(url, stacklevel=4)
-    return Connection(
-        url, timeout, api_key, providers=providers, model=model, local_models=local_models
-    )
+    kind = TemporaryConnection if url == TEMPORARY else Connection
+    return kind(url, timeout, api_key, providers=providers, model=model, local_models=local_models)

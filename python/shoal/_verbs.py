@@ -7,10 +7,12 @@ import uuid
 from collections.abc import Callable, Hashable, Iterable, Mapping
 from ctypes import c_void_p
 from typing import Any, Literal
+from weakref import WeakKeyDictionary
 
 from . import _blocks, _filters
 from ._arrays import to_document_id
 from ._blocks import ID_BYTES, listed, pack_ids, pack_possible_ids, to_point_ids
+from ._connection import Connection
 from ._documents import DocumentWriting, ShardKey, _key, _parts
 from .errors import InvalidRequest
 from .results import Documents, PointId, Points, Table
@@ -28,8 +30,8 @@ PATH_WORDS = "path_words"
 SAY_WHICH = 'say which are meant: of="documents" or of="points"'
 
 KNOWN_MAX = 1024
-#: Whether a collection was for documents when it was last asked: by the address and its name.
-_known: dict[tuple[str, str], bool] = {}
+#: Whether a collection was for documents when it was last asked: by the connection and its name.
+_known: WeakKeyDictionary[Connection, dict[str, bool]] = WeakKeyDictionary()
 
 
 def _checked(of: Kind | None) -> Kind | None:
@@ -63,7 +65,7 @@ class Verbs(DocumentWriting):
             return self._get_points(pack_ids(given), with_payload, with_vector)
         points = None
         if of is None:
-            was_for_documents = _known.get((self._connection.url, self.name))
+            was_for_documents = self._known().get(self.name)
             points = self._get_points(pack_possible_ids(given), with_payload, with_vector)
             if was_for_documents is False and len(points) == len(given):
                 return points
@@ -194,16 +196,19 @@ class Verbs(DocumentWriting):
 
     # --- what is meant ---
 
+    def _known(self) -> dict[str, bool]:
+        return _known.setdefault(self._connection.as_itself(), {})
+
     def _is_for_documents(self) -> bool:
         """A yes is remembered, since the callers then look at what the collection holds."""
-        key = self._connection.url, self.name
-        is_for_documents = _known.get(key, False)
+        known = self._known()
+        is_for_documents = known.get(self.name, False)
         if not is_for_documents:
             info = self._call("GET", "")
             is_for_documents = "embedder" in info["config"] or PATH_WORDS in info["payload_schema"]
-            if len(_known) >= KNOWN_MAX:
-                _known.clear()
-            _known[key] = is_for_documents
+            if len(known) >= KNOWN_MAX:
+                known.clear()
+            known[self.name] = is_for_documents
         return is_for_documents
 
     def _kind(self) -> Kind:

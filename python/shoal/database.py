@@ -28,6 +28,7 @@ from ._opening import connect
 from ._point_expiry import expiring
 from ._reading import DocumentReading
 from ._rollouts import EmbedderChanges, Rollouts
+from ._temporary import TEMPORARY
 from ._verbs import PAGE, POINTS_MAX, Verbs
 from .errors import AlreadyExists, InvalidRequest, NotFound
 from .results import (
@@ -64,6 +65,7 @@ BATCH_SEARCHES, BATCH_HITS = 256, 4096
 PASSAGES_MAX = 64
 QUERY_CUT = "the query is too long for the embedder, which has cut it"
 _ALL_TENANTS: Any = ...
+_NOWHERE: Any = ...
 
 
 class Collection(EmbedderChanges, DocumentErasure, DocumentMirror, DocumentReading, Verbs):
@@ -567,7 +569,7 @@ class Database(Collection, Rollouts, TenantErasure):
 
 
 def open(
-    where: str | os.PathLike[str],
+    where: str | os.PathLike[str] = _NOWHERE,
     *,
     timeout: float = 60,
     api_key: str | None = None,
@@ -581,6 +583,7 @@ def open(
     :param where: a directory (``"./data"``), which is made if it is not there and which no other
         process uses; or a server: ``"http://HOST:PORT"``, or ``"shoal://HOST:PORT"`` of its
         ``--nng`` address, which is faster. A process may open its directory any number of times.
+        Without it the database is temporary: it is new, and is deleted when it is closed.
     :param timeout: seconds until a request fails.
     :param api_key: of a server.
     :param providers: servers with OpenAI's API whose models a directory may use, each as
@@ -590,7 +593,9 @@ def open(
     :param shared: other processes may open the directory too, with the same arguments. They share
         one server, which runs in the background until the last of them has closed it.
     """
-    url = url_of(where)
+    if where is None:  # as from a variable of the environment that is not set
+        raise InvalidRequest("where is None; for a temporary database, leave the argument out")
+    url = url_of(TEMPORARY if where is _NOWHERE else where)
     return Database(connect(url, timeout, api_key, providers, local_models, model, shared), url)
 
 

@@ -7,6 +7,7 @@
 #include "base/json/json_literal.h"
 #include "base/json/json_members.h"
 #include "base/log.h"
+#include "base/temporary_directory.h"
 #include "server/catalog/catalog_command.h"
 #include "server/catalog/catalog_plan.h"
 #include "server/directory/directory_private.h"
@@ -193,7 +194,8 @@ static enum shoal_err probe(void *arg, struct errbuf *why)
     const struct vitals_file f = { FILE_FORMAT, time.trusted, time.pending,
                                    (int64_t)(began_ns / NS_PER_MS), boot_number() };
     const int fd = open_file(d, O_WRONLY | O_CREAT);
-    const bool has_failed = (fd < 0 || write(fd, &f, sizeof(f)) < 0 || fdatasync(fd) != 0) &&
+    const bool has_failed = (fd < 0 || write(fd, &f, sizeof(f)) < 0 ||
+                             (!temporary_directory_holds(d->config.dir) && fdatasync(fd) != 0)) &&
                             (errno == EIO || errno == EROFS);
     (void)(fd >= 0 && close(fd));
     (void)why;

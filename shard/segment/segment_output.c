@@ -1,5 +1,7 @@
 #include "shard/segment/segment_output.h"
 
+#include "base/temporary_directory.h"
+
 #include <errno.h>
 #include <fcntl.h>
 #include <sys/mman.h>
@@ -91,7 +93,9 @@ enum shoal_err segment_output_finish(struct segment_output *o, const struct segm
         return store_sync(o->store, why);
     }
     TRY(put_mapped(&part, 0, why));
-    return fsync(o->fd) == 0 ? SHOAL_OK : err_errno(why, errno, "sync of %s", o->path);
+    return temporary_directory_holds(o->path) || fsync(o->fd) == 0
+               ? SHOAL_OK
+               : err_errno(why, errno, "sync of %s", o->path);
 }
 
 void segment_output_close(struct segment_output *o)

@@ -1,5 +1,6 @@
 /* Store over LMDB: environments and their tables. See store.h for the contract; store_txn.c has the
  * transactions, and the locks. */
+#include "base/temporary_directory.h"
 #include "shard/store/store_doubt.h"
 #include "shard/store/store_mdb.h"
 
@@ -60,6 +61,9 @@ static unsigned env_flags(const struct store_config *config)
     unsigned flags = MDB_NOSUBDIR | MDB_NOTLS | MDB_NORDAHEAD;
     if (config->read_only) {
         return flags | MDB_RDONLY | MDB_NOLOCK;
+    }
+    if (temporary_directory_holds(config->path)) {
+        flags |= MDB_NOSYNC;
     }
     switch (config->sync) {
     case STORE_SYNC_FULL: break;
@@ -165,7 +169,8 @@ static enum shoal_err open_all(struct store *s, const struct store_config *confi
     if (rc != SHOAL_OK) {
         return rc;
     }
-    const bool is_made = s->disk.is_new && s->keeps_reserve; /* here, with its name */
+    const bool is_durable = s->keeps_reserve && !temporary_directory_holds(s->disk.path);
+    const bool is_made = s->disk.is_new && is_durable; /* here, with its name */
     if (is_made) {
         rc = file_make(s, why);
         if (rc != SHOAL_OK) {
@@ -181,7 +186,7 @@ static enum shoal_err open_all(struct store *s, const struct store_config *confi
         return rc;
     }
     /* Of a file that was there, too: whoever made it may have been killed before this. */
-    if (s->keeps_reserve && !is_made) {
+    if (is_durable && !is_made) {
         rc = store_disk__sync_name(&s->disk, why);
         if (rc != SHOAL_OK) {
             return rc;
@@ -189,7 +194,7 @@ static enum shoal_err open_all(struct store *s, const struct store_config *confi
     }
     /* The last writer may have been killed between writing a commit and syncing it. Readers find
      * that commit, and take it for durable. */
-    if (s->keeps_reserve && !is_made && config->sync == STORE_SYNC_FULL) {
+    if (is_durable && !is_made && config->sync == STORE_SYNC_FULL) {
         rc = store_sync(s, why);
         if (rc != SHOAL_OK) {
             return rc;
@@ -370,7 +375,7 @@ enum shoal_err store_sync(struct store *s, struct errbuf *why)
     if (rc != SHOAL_OK) {
         goto done;
     }
-    const int mrc = mdb_env_sync(s->env, 1);
+    const int mrc = temporary_directory_holds(s->disk.path) ? MDB_SUCCESS : mdb_env_sync(s->env, 1);
     if (mrc != MDB_SUCCESS) {
         rc = store__fail(s, mrc, why, "sync");
         s->failed = SHOAL_EIO; /* commits that returned may be lost: no later one may follow */

@@ -1,6 +1,7 @@
 #include "shard/store/store_reserve.h"
 
 #include "base/mem.h"
+#include "base/temporary_directory.h"
 #include "base/thread.h"
 #include "shard/store/store.h"
 #include "shard/store/store_disk.h"
@@ -14,6 +15,7 @@
 
 struct store_reserve {
     char *path;
+    bool is_temporary;  /* No piece is set aside, since $TMPDIR may be memory. */
     struct mutex mutex; /* guards what follows */
     unsigned stores;
     uint64_t bytes; /* that the file holds */
@@ -29,6 +31,7 @@ enum shoal_err store_reserve_new(const char *path, struct store_reserve **out)
         return SHOAL_ENOMEM;
     }
     (*out)->path = mem_strdup(path);
+    (*out)->is_temporary = temporary_directory_holds(path);
     mutex_init(&(*out)->mutex);
     if ((*out)->path == NULL) {
         store_reserve_free(*out);
@@ -51,7 +54,7 @@ static uint64_t bytes_wanted(const struct store_reserve *r)
 {
     assert(mutex_is_held(&r->mutex));
     const uint64_t pieces = r->stores == 0 ? 1 : r->stores > PIECES_MAX ? PIECES_MAX : r->stores;
-    return pieces * STORE_RESERVE_BYTES;
+    return r->is_temporary ? 0 : pieces * STORE_RESERVE_BYTES;
 }
 
 /* An earlier process may have left it. */
