@@ -108,7 +108,7 @@ finish() {
 
 python_packages() {
     local file
-    for file in tests/requirements.txt tests/e2e/clients/{client_1_21,browser,langgraph}.txt "$@"; do
+    for file in tests/{requirements,e2e/clients/{client_1_21,browser,langgraph}}.txt "$@"; do
         deps/venv.sh build "$file" >/dev/null || return 1
     done
     python=$(deps/venv.sh path tests/requirements.txt)/bin/python
