@@ -207,9 +207,9 @@ static const struct json_type comparison_type = {
 };
 static const struct json_type short_type = {
     .name = "ShortFilter",
-    .description = "All members hold. Each is a field with a value or a comparison, or `$and` or "
-                   "`$or` with a list of filters. The fields are those of a document's metadata, "
-                   "or of a point's payload.",
+    .description = "All members hold. Each is a field with a value or a comparison, or `$and`, "
+                   "`$or` or `$nor` with a list of filters. The fields are those of a document's "
+                   "metadata, or of a point's payload.",
     .values = JSON_ANY_OF(&value_type, &comparison_type, JSON_ARRAY_OF(&filter_either_type)),
 };
 const struct json_type filter_either_type = {

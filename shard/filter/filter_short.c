@@ -249,16 +249,17 @@ static enum shoal_err put_group(struct translation *t, struct slice name, struct
                                 unsigned depth)
 {
     const bool is_any = slice_is(name, "$or");
+    const bool is_none = slice_is(name, "$nor");
     struct json_value v;
     size_t i = 0;
-    if (!is_any && !slice_is(name, "$and")) {
-        return err_set(t->why, SHOAL_EPARSE, "a field is expected, or $and or $or");
+    if (!is_any && !is_none && !slice_is(name, "$and")) {
+        return err_set(t->why, SHOAL_EPARSE, "a field is expected, or $and, $or or $nor");
     }
     if (json_kind(list) != JSON_ARRAY) {
         return err_set(t->why, SHOAL_EPARSE, "a list of filters is expected");
     }
     json_begin_object(&t->w);
-    json_open_array(&t->w, is_any ? "should" : "must");
+    json_open_array(&t->w, is_any ? "should" : (is_none ? "must_not" : "must"));
     if (is_any && json_len(list) == 0) { /* An empty clause would let everything through. */
         put_nothing(&t->w);
     }

@@ -2,7 +2,7 @@
  *
  *     {"author": "Ann", "year": {"$gte": 2020}, "$or": [{"tag": {"$in": ["a", 1]}}, {"tag": null}]}
  *
- * All members must hold. A name is a field, or $and or $or with a list of filters of either form. A
+ * All members must hold. A name is a field, or $and, $or or $nor with filters of either form. A
  * field has a single value, or an object of $eq, $ne, $gt, $gte, $lt, $lte, $in and $nin. Numbers
  * are equal by their values, and texts with a date and a time by their moments. Null equals a field
  * without a value, and is no bound of any.
@@ -18,7 +18,7 @@
 
 #include "shard/filter/filter.h"
 
-/* $and and $or within each other. */
+/* Lists of filters within each other. */
 #define FILTER_SHORT_DEPTH_MAX 32
 
 /* Returns whether the value is an object with members, of which none is a clause. */

@@ -84,6 +84,7 @@ FILTERS: list[tuple[Json, str]] = [
     ({"key": "k"}, "c"),
     ({"$or": [{"author": "Ann"}, {"draft": True}]}, "ab"),
     ({"$or": []}, ""),
+    ({"$nor": [{"author": "Ann"}, {"draft": True}]}, "c"),
     ({"$and": [{"year": {"$gte": 2020}}, {"must_not": [{"has_id": []}]}], "tags": None}, "b"),
 ]
 MISTAKES: list[tuple[Json, str]] = [
@@ -98,10 +99,11 @@ MISTAKES: list[tuple[Json, str]] = [
     ({"year": {"$gt": "soon"}}, "year: $gt: a number is expected"),
     ({"year": {"$in": 1}}, "year: $in: a list is expected"),
     ({"year": {"$nin": [[1]]}}, "year: $nin: this is no clause"),
-    ({"$not": [{"year": 1}]}, "$not: a field is expected, or $and or $or"),
+    ({"$not": [{"year": 1}]}, "$not: a field is expected, or $and, $or or $nor"),
     ({"$or": {"year": 1}}, "$or: a list of filters is expected"),
     ({"$or": [None]}, "an object is expected"),
     ({"$and": []}, "matches everything"),
+    ({"$nor": []}, "matches everything"),
     ({"$and": [{"must": []}]}, "matches everything"),
     ({"author": {"$nin": []}}, "matches everything"),
 ]
@@ -143,7 +145,7 @@ def test_a_mistake_deletes_nothing(books: Client, points: Client) -> None:
         ):
             assert refusal.startswith("400 "), wrong
             assert said in refusal, wrong
-    for misspelt in ({"autor": {"$ne": "Ann"}}, {"autor": None}):
+    for misspelt in ({"autor": {"$ne": "Ann"}}, {"autor": None}, {"$nor": [{"autor": 1}]}):
         for path in ("/documents/delete", "/documents/list"):
             refusal = books.refusal("POST", path, {"filter": misspelt})
             assert "did you mean `metadata.author`" in refusal
