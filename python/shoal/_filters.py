@@ -12,7 +12,8 @@ from ._arrays import to_plain
 from .errors import InvalidRequest
 
 if TYPE_CHECKING:
-    from .database import Collection, Filter
+    from ._verbs import Filter
+    from .database import Collection
 
 RANGES = {">": "gt", ">=": "gte", "<": "lt", "<=": "lte"}
 OPERATORS = ("==", "!=", "in", "not in", *RANGES)

@@ -16,7 +16,8 @@ from .errors import NotFound
 from .results import Passage
 
 if TYPE_CHECKING:
-    from .database import Collection, Filter
+    from ._verbs import Filter
+    from .database import Collection
 
 #: The first chunk of a document has its original.
 FIRST_CHUNK = {"key": "chunk", "match": {"value": 0}}

@@ -21,7 +21,8 @@ from langchain_core.embeddings import Embeddings
 from langchain_core.vectorstores import VectorStore
 
 from . import _filters, _stores
-from .database import Collection, Filter, open
+from ._verbs import Filter
+from .database import Collection, open
 from .errors import InvalidRequest
 from .results import Passage
 

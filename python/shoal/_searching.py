@@ -1,0 +1,242 @@
+"""The methods that search a collection's documents, and answer from them."""
+
+from __future__ import annotations
+
+import datetime
+import warnings
+from abc import ABC, abstractmethod
+from collections import Counter
+from collections.abc import Mapping, Sequence
+from typing import Any, Literal
+
+from . import _filters
+from ._answers import AnswerStream
+from ._blocks import to_point_ids
+from ._connection import Connection
+from ._documents import ShardKey, _key
+from ._verbs import Filter
+from .results import Answer, Context, Passages, has_every_shard
+
+Question = str | Sequence[Mapping[str, str]]
+Recency = float | datetime.timedelta | Mapping[str, Any]
+Effort = Literal["quick", "auto", "thorough"]
+AnswerText = Literal["bare", "marked"]
+
+#: Of one search.
+PASSAGES_MAX = 64
+QUERY_CUT = "the query is too long for the embedder, which has cut it"
+
+
+class DocumentSearch(ABC):
+    """These methods are those of a collection."""
+
+    name: str
+
+    @abstractmethod
+    def _connected(self) -> Connection: ...
+
+    @abstractmethod
+    def _call(self, method: str, rest: str, body: object | None = None) -> Any: ...
+
+    def search(
+        self,
+        query: str,
+        *,
+        limit: int = 10,
+        filter: Filter | None = None,
+        rerank: bool | None = None,
+        weights: Mapping[str, float] | None = None,
+        rerank_depth: int | None = None,
+        recency: Recency | None = None,
+        shard_key: ShardKey | None = None,
+        per_document: int | None = None,
+        partial: bool = False,
+    ) -> Passages:
+        """Finds passages by meaning and by words.
+
+        :param filter: fields of the metadata, as in ``{"author": "Ann", "year": {"$gte": 2020}}``,
+            or conditions as in the HTTP API:
+            ``{"must": [{"key": "metadata.author", "match": {"value": "Ann"}}]}``
+        :param rerank: True always reranks, and False never; by default only in doubt.
+        :param weights: factors for "vectors", "words", "name" and "reranker"; each is 1 by default.
+        :param rerank_depth: has the model read so many passages whole, up to 64.
+        :param recency: prefers newer passages. It is a half-life, in seconds or as a ``timedelta``,
+            or a mapping with ``half_life`` and perhaps ``weight`` and ``field``.
+        :param per_document: gives at most so many passages of each document.
+        :param partial: goes on without shards that do not answer, instead of raising
+            ``Unavailable``. The result's ``is_complete`` tells whether all did.
+        """
+        body = _request(
+            filter, weights, rerank_depth, recency, rerank=rerank, per_document=per_document
+        )
+        body.update(text=query, **_key(shard_key))
+        found: list[dict[str, Any]] = []
+        filter = body.get("filter")  # in its long form
+        counts: Counter[tuple[str, str | None]] = Counter()
+        is_complete = True
+        while True:
+            body["limit"] = min(limit - len(found), PASSAGES_MAX)
+            result = self._call("POST", "/search" + _arguments(partial), body)
+            is_complete = is_complete and has_every_shard(result)
+            if result.get("truncated") and not found:
+                warnings.warn(QUERY_CUT, stacklevel=2)
+            page = result["passages"]
+            for passage in page:
+                document = passage["document"], passage.get("tenant")
+                counts[document] += 1
+                found += [passage] if counts[document] <= (per_document or limit) else []
+            if len(page) < body["limit"] or len(found) >= limit:
+                break
+            seen = {"has_id": to_point_ids(p["id"] for p in found)}
+            full = [_of_document(*d) for d, n in counts.items() if n >= (per_document or limit)]
+            body["filter"] = {"must": [filter] if filter else [], "must_not": [seen, *full]}
+        if len(found) > PASSAGES_MAX:
+            found.sort(key=lambda p: -p["relevance"])
+        passages = Passages.of({**p, "number": n} for n, p in enumerate(found, 1))
+        passages.is_complete = is_complete
+        return passages
+
+    def context(
+        self,
+        query: str,
+        *,
+        max_tokens: int = 2000,
+        limit: int | None = None,
+        filter: Filter | None = None,
+        rerank: bool | None = None,
+        weights: Mapping[str, float] | None = None,
+        rerank_depth: int | None = None,
+        recency: Recency | None = None,
+        shard_key: ShardKey | None = None,
+        show_metadata: Sequence[str] | None = None,
+        partial: bool = False,
+    ) -> Context:
+        """Fills a budget of tokens with the best passages, as numbered text for your own model.
+
+        :param limit: takes only so many hits, which leaves room for their sections.
+        :param show_metadata: the fields of the metadata that the text has with each passage.
+
+        The other parameters are those of :meth:`search`.
+        """
+        body = _request(filter, weights, rerank_depth, recency, rerank=rerank, limit=limit)
+        body.update(text=query, max_tokens=max_tokens, **_key(shard_key), **_shown(show_metadata))
+        result = self._call("POST", "/context" + _arguments(partial), body)
+        if result.get("truncated"):
+            warnings.warn(QUERY_CUT, stacklevel=2)
+        return Context.of(result)
+
+    def stream(
+        self,
+        question: Question,
+        *,
+        limit: int | None = None,
+        filter: Filter | None = None,
+        shard_key: ShardKey | None = None,
+        model: str | None = None,
+        answer_text: AnswerText | None = None,
+        effort: Effort | None = None,
+        instructions: str | None = None,
+        trace: bool = False,
+        weights: Mapping[str, float] | None = None,
+        rerank_depth: int | None = None,
+        recency: Recency | None = None,
+        show_metadata: Sequence[str] | None = None,
+        partial: bool = False,
+    ) -> AnswerStream:
+        """Answers a question piece by piece::
+
+        for text in db.stream("..."):
+            print(text, end="")
+        """
+        asked = {"question" if isinstance(question, str) else "messages": question}
+        request = _request(
+            filter, weights, rerank_depth, recency, limit=limit, effort=effort, model=model
+        )
+        request.update(asked, **_key(shard_key), **_shown(show_metadata))
+        request.update({"instructions": instructions} if instructions else {})
+        request.update({"answer_text": answer_text} if answer_text else {})
+        return AnswerStream(lambda: (self._connected(), self.name), request, trace, partial)
+
+    def ask(
+        self,
+        question: Question,
+        *,
+        limit: int | None = None,
+        filter: Filter | None = None,
+        shard_key: ShardKey | None = None,
+        model: str | None = None,
+        answer_text: AnswerText | None = None,
+        effort: Effort | None = None,
+        instructions: str | None = None,
+        trace: bool = False,
+        weights: Mapping[str, float] | None = None,
+        rerank_depth: int | None = None,
+        recency: Recency | None = None,
+        show_metadata: Sequence[str] | None = None,
+        partial: bool = False,
+    ) -> Answer:
+        """Answers a question from the documents, with citations.
+
+        :param question: a text, or a conversation that ends with one. Each of its messages has a
+            ``role``, which is "user" or "assistant", and a ``content``.
+        :param limit: how many passages it may stand on; by default 5, or more for a capable model.
+        :param instructions: how a language model is to write.
+        :param model: a language model or an alias, instead of the default one.
+        :param answer_text: "bare" leaves citations, marks and notes out of the text, for end users;
+            see the answer's ``annotations``. By default the collection decides, or it is "marked".
+        :param effort: how much work it may take; "auto" if not given.
+        :param trace: whether the answer's ``trace`` lists the steps that were taken.
+        :param weights: as for ``search``, and so are ``rerank_depth`` and ``recency``.
+        :param show_metadata: the fields of the metadata that a language model reads.
+        :param partial: as for ``search``. An answer that lacks a shard is never verified.
+        """
+        with self.stream(
+            question,
+            limit=limit,
+            filter=filter,
+            shard_key=shard_key,
+            model=model,
+            answer_text=answer_text,
+            effort=effort,
+            instructions=instructions,
+            trace=trace,
+            weights=weights,
+            rerank_depth=rerank_depth,
+            recency=recency,
+            show_metadata=show_metadata,
+            partial=partial,
+        ) as stream:
+            return stream.answer
+
+
+def _request(
+    filter: Filter | None,
+    weights: Mapping[str, float] | None,
+    depth: int | None,
+    recency: Recency | None,
+    **given: Any,
+) -> dict[str, Any]:
+    """Returns the members of a search or a question that are set."""
+    filter = _filters.for_documents(filter)
+    given.update(filter=filter or None, weights=dict(weights or {}) or None, rerank_depth=depth)
+    if recency is not None:
+        members = dict(recency) if isinstance(recency, Mapping) else {"half_life": recency}
+        given["recency"] = {
+            name: value.total_seconds() if isinstance(value, datetime.timedelta) else value
+            for name, value in members.items()
+        }
+    return {name: value for name, value in given.items() if value is not None}
+
+
+def _arguments(partial: bool) -> str:
+    return "?partial=true" if partial else ""
+
+
+def _shown(fields: Sequence[str] | None) -> dict[str, Any]:
+    names = [fields] if isinstance(fields, str) else fields
+    return {} if names is None else {"show_metadata": list(names)}
+
+
+def _of_document(id: str, tenant: str | None) -> Filter:
+    names = {"document": id, **({"tenant": tenant} if tenant else {})}
+    return {"must": [{"key": key, "match": {"value": name}} for key, name in names.items()]}
