@@ -43,7 +43,11 @@
     /* A document has another version than the request's `if_version`. */ \
     X(ERR_CAUSE_VERSION, "version_mismatch")                              \
     /* A vector has another dimension than its space. */                  \
-    X(ERR_CAUSE_VECTOR_DIM, "vector_dimension")
+    X(ERR_CAUSE_VECTOR_DIM, "vector_dimension")                           \
+    /* A text lacks the vector that its caller must give. */              \
+    X(ERR_CAUSE_VECTOR_MISSING, "vector_missing")                         \
+    /* A request is meant for another embedder than the collection's. */  \
+    X(ERR_CAUSE_EMBEDDER, "embedder_mismatch")
 
 #define ERR_CAUSE_ENUM(name, word) name,
 enum err_cause { ERR_CAUSE_LIST(ERR_CAUSE_ENUM) };

@@ -3,6 +3,7 @@
 #include "models/routing/model_router_registry.h"
 
 #include <assert.h>
+#include <stdio.h>
 
 /* A request waits at least so long while a worker fetches its model. */
 #define FETCH_WAIT_NS (120000 * NS_PER_MS)
@@ -44,6 +45,12 @@ static enum shoal_err refuse(const struct worker_registry *r,
                   kinds[wanted->kind], name.len > 0 ? " " : "", (int)name.len,
                   name.data == NULL ? "" : name.data,
                   name.len > 0 ? "check the name with `shoal status`, or " : "");
+    if (wanted->kind == MODEL_EMBEDDER && why != NULL) {
+        const size_t len = strlen(why->text);
+        (void)snprintf(why->text + len, sizeof(why->text) - len, "%s",
+                       "; a collection needs no model if its embedder is \"none\" (words alone) or "
+                       "\"caller:NAME\" (you bring the vectors)");
+    }
     /* A server is complete without a reranker. */
     const bool is_unknown = name.len > 0 || wanted->kind == MODEL_RERANKER;
     return err_because(why, is_unknown ? ERR_CAUSE_MODEL_UNKNOWN : ERR_CAUSE_NONE,

@@ -22,6 +22,10 @@ static enum shoal_err measure_likeness(void *arg, const struct slice *list, size
     };
     const float baseline = fingerprint_baseline(texts.collection->fingerprint);
     struct embed_result got;
+    if (collection_lacks_model(texts.collection)) { /* The form of the phrases then decides. */
+        memset(cosines, 0, len * sizeof(*cosines));
+        return SHOAL_OK;
+    }
     TRY(metered_embed(call->run->models, call->run->ctx, &texts, &got, call->why));
     for (size_t i = 0; i < len; i++) {
         cosines[i] = 0;

@@ -17,6 +17,7 @@
 #include "rag/parts.h"
 #include "rag/retrieve/passages.h"
 #include "rag/retrieve/word_index.h"
+#include "server/directory/directory_version.h"
 #include "server/gateway/gateway_config.h"
 
 #include <inttypes.h>
@@ -31,6 +32,7 @@ static struct documents_batch batch_for(struct gateway *g, struct strict_request
                                      .ctx = r.ctx,
                                      .collection = r.collection,
                                      .op_id = op_id,
+                                     .given = &request->given,
                                      .cache = request->cache };
 }
 
@@ -47,7 +49,7 @@ static enum shoal_err store(struct documents_batch *b, struct errbuf *why)
 {
     TRY(documents_look(b, why));
     TRY(documents_embed(b, why));
-    return documents_store(b, why);
+    return b->missing_len > 0 ? SHOAL_OK : documents_store(b, why);
 }
 
 /* Owners who share a collection hear of their own documents alone. */
@@ -74,7 +76,8 @@ static enum shoal_err store_with_progress(struct documents_batch *b,
     const struct slice name = progress_name(b->collection, name_text);
     document_progress_begin(progress, name, request->files_total, clock_mono_ns(clock));
     enum shoal_err rc = store(b, why);
-    document_progress_end(progress, name, rc == SHOAL_OK ? &request->files_done : NULL,
+    document_progress_end(progress, name,
+                          rc == SHOAL_OK && b->missing_len == 0 ? &request->files_done : NULL,
                           clock_mono_ns(clock));
     return rc;
 }
@@ -122,7 +125,7 @@ static enum shoal_err list_outcomes(const struct documents_batch *b, struct docu
                                                          .file = d->kept_file };
         out->pending += d->is_stored ? d->chunks_waiting : 0;
         for (size_t k = 0; k < d->chunks_len; k++) {
-            out->pending += documents_is_pending(d, k);
+            out->pending += documents_is_pending(b, d, k);
         }
         if (documents_warn_of_original(b, d, &out->list[d->place].warnings) != SHOAL_OK) {
             return SHOAL_ENOMEM;
@@ -136,12 +139,24 @@ static enum shoal_err list_outcomes(const struct documents_batch *b, struct docu
     return SHOAL_OK;
 }
 
+static enum shoal_err check_given(const struct collection *c,
+                                  const struct documents_request *request, struct errbuf *why)
+{
+    TRY(given_check_write(c, &request->given, why));
+    for (size_t i = 0; i < request->len; i++) {
+        const enum shoal_err rc = given_check_vector(c, request->list[i].vector, why);
+        TRY(rc == SHOAL_OK ? rc : err_at(why, rc, "documents[%zu]: vector", i));
+    }
+    return SHOAL_OK;
+}
+
 static enum shoal_err put(struct gateway *g, struct document_progress *progress,
                           struct strict_request r, const struct documents_request *request,
                           const uint8_t op_id[OP_ID_LEN], struct documents_stored *out)
 {
     struct documents_batch b = batch_for(g, r, request, op_id);
     TRY(passages_space(b.collection, &b.space, r.why));
+    TRY(check_given(b.collection, request, r.why));
     b.dim = b.collection->schema.spaces[b.space].dim;
     b.skips_errors = request->skip_errors;
     b.sources[0] = documents_reuse_source(g, b.collection, b.ctx);
@@ -156,11 +171,15 @@ static enum shoal_err put(struct gateway *g, struct document_progress *progress,
                           r.why));
     TRY(collection_check_key(b.collection, r.why)); /* at once, not after minutes of embedding */
     TRY(hold_put(&b));
-    if (request->defers) {
+    if (request->defers && !collection_lacks_model(b.collection)) {
         TRY(backlog_open(g, b.collection, b.ctx, request->caller, &b.ticket, r.why));
     }
     TRY(pending_conversions_note(&b, &titled));
     TRY(store_with_progress(&b, progress, request, r.why));
+    if (b.missing_len > 0) {
+        *out = (struct documents_stored){ .missing = b.missing, .missing_len = b.missing_len };
+        return SHOAL_OK;
+    }
     pending_conversions_wake(&b);
     return list_outcomes(&b, out);
 }
@@ -242,6 +261,10 @@ enum shoal_err documents_create(struct gateway *g, struct slice name,
                                 const struct query_context *ctx, struct errbuf *why)
 {
     struct errbuf trouble = { 0 };
+    if (embedder_kind_of(settings->embedder) != EMBEDDER_OF_SERVER) {
+        TRY(directory_require(gateway_parts(g)->directory, CLUSTER_0_7,
+                              "a collection without an embedder of the server", why));
+    }
     TRY(gateway_create_collection(g, name, settings, ctx->deadline_ns, why));
     TRY(index_heads(g, name, ctx, why));
     const enum shoal_err added = word_index_add(g, name, ctx, &trouble);

@@ -43,8 +43,10 @@ struct documents_stored {
     struct document_outcome *list; /* in the order of the request */
     size_t len;
     uint64_t chunks;
-    uint64_t tokens;  /* that were embedded */
-    uint64_t pending; /* chunks that were left to the backlog */
+    uint64_t tokens;       /* that were embedded */
+    uint64_t pending;      /* chunks that were left to the backlog */
+    struct slice *missing; /* texts that lack the caller's vectors; nothing is stored if any */
+    size_t missing_len;
 };
 
 /* Stores the documents in the place of their former versions. Errors as documents_prepare(). A

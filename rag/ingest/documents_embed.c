@@ -1,5 +1,7 @@
 #include "rag/ingest/documents_embed.h"
 
+#include "base/array.h"
+#include "base/hash_map.h"
 #include "base/json/json_read.h"
 #include "base/utf8.h"
 #include "models/routing/metered.h"
@@ -62,6 +64,9 @@ static enum shoal_err find_former(struct documents_batch *b, struct document_in 
                                 arena, d->points, d->chunks_len));
         d->is_placed = true;
     }
+    if (collection_lacks_model(b->collection)) {
+        return SHOAL_OK; /* Only a digest tells the vector of a passage from that of its text. */
+    }
     /* A change of the embedder replaces vectors, and leaves the heads as they are. */
     const bool is_by_model = slice_equal(head->embedder, b->embedder) ||
                              (head->is_there && schema_knew_standby(&b->collection->schema));
@@ -123,6 +128,26 @@ static enum shoal_err list_new(struct documents_batch *b, struct chunk_part **ou
     return SHOAL_OK;
 }
 
+static enum shoal_err text_of(const struct chunk_part *p, struct arena *arena, struct slice *out)
+{
+    struct buf text = buf_make(EMBED_TEXT_MAX);
+    (void)chunk_put_embedded(&p->chunk, p->document->title, &text);
+    return buf_keep(&text, arena, out);
+}
+
+static void share_vectors(const struct chunk_part *sharing)
+{
+    for (const struct chunk_part *p = sharing; p != NULL; p = p->next) {
+        const struct document_in *from = p->equal->document;
+        p->document->vectors[p->whole] = from->vectors[p->equal->whole];
+        if (p->document->vectors[p->whole] == NULL && from->problem != NULL) {
+            p->document->problem = from->problem;
+        }
+    }
+}
+
+/* --- by the server's model -------------------------------------------------------------------- */
+
 /* The chunk whose parts are being added up. */
 struct chunk_sum {
     float *vector; /* NULL: the next part is the first of its chunk */
@@ -180,10 +205,7 @@ static enum shoal_err embed_some(struct documents_batch *b, struct embedding_run
                                                      : LONG_TEXTS_MAY_BE_REFUSED };
     for (const struct chunk_part *p = run->next; p != NULL && texts.len < run->len_max;
          p = p->next) {
-        struct buf text;
-        buf_init(&text, EMBED_TEXT_MAX);
-        (void)chunk_put_embedded(&p->chunk, p->document->title, &text);
-        const enum shoal_err rc = buf_keep(&text, b->ctx->arena, &list[texts.len++]);
+        const enum shoal_err rc = text_of(p, b->ctx->arena, &list[texts.len++]);
         run->len = texts.len;
         if (rc != SHOAL_OK) {
             return rc;
@@ -262,13 +284,7 @@ static enum shoal_err embed_new(struct documents_batch *b, const struct served_m
             rc = meet_refusal(b, &run, rc, why);
         }
     }
-    for (const struct chunk_part *p = sharing; p != NULL; p = p->next) {
-        const struct document_in *from = p->equal->document;
-        p->document->vectors[p->whole] = from->vectors[p->equal->whole];
-        if (p->document->vectors[p->whole] == NULL && from->problem != NULL) {
-            p->document->problem = from->problem;
-        }
-    }
+    share_vectors(sharing);
     return rc;
 }
 
@@ -372,6 +388,86 @@ static enum shoal_err embed_standby(struct documents_batch *b, const struct coll
     return SHOAL_OK;
 }
 
+/* --- by the caller ---------------------------------------------------------------------------- */
+
+/* The passages of the request, and behind them those that are found to be missing. */
+struct known_passages {
+    struct given_passage *list;
+    size_t len;
+    struct hash_map by_text;
+};
+
+/* Returns the passage with this text. One that is new is added, without a vector. */
+static struct given_passage *find_or_add(struct known_passages *known, struct slice text)
+{
+    const uint64_t hash = hash_slice(text);
+    for (struct hash_cursor c = hash_map_find(&known->by_text, hash); hash_map_next(&c);) {
+        if (slice_equal(known->list[c.position].text, text)) {
+            return &known->list[c.position];
+        }
+    }
+    hash_map_add(&known->by_text, hash, known->len);
+    known->list[known->len].text = text;
+    return &known->list[known->len++];
+}
+
+static enum shoal_err refuse_missing(const struct documents_batch *b, const struct document_in *d,
+                                     struct errbuf *why)
+{
+    (void)err_set(why, SHOAL_EINVAL,
+                  "the collection's embedder is %s, so %.*s needs the caller's vectors: give its "
+                  "`vector`, use a client with that embedder, or send `list_missing`",
+                  b->collection->embedder, (int)utf8_cut(d->id, JSON_QUOTE_MAX), d->id.data);
+    return err_because(why, ERR_CAUSE_VECTOR_MISSING, SHOAL_EINVAL);
+}
+
+/* Gives the chunks that still lack a vector those of the request's passages. */
+static enum shoal_err take_passages(struct documents_batch *b, struct errbuf *why)
+{
+    struct arena *arena = b->ctx->arena;
+    const size_t room = b->given->len + b->in.chunks_len;
+    struct known_passages known = { .list = arena_array(arena, room, sizeof(*known.list)) };
+    struct chunk_part *first = NULL;
+    struct chunk_part *sharing = NULL;
+    size_t missing_cap = 0;
+    TRY_ALLOC(known.list);
+    TRY(hash_map_init(&known.by_text, arena, room));
+    for (size_t i = 0; i < b->given->len; i++) {
+        find_or_add(&known, b->given->list[i].text)->vector = b->given->list[i].vector;
+    }
+    TRY(list_new(b, &first, &sharing));
+    for (const struct chunk_part *p = first; p != NULL; p = p->next) {
+        const size_t len_before = known.len;
+        struct slice text;
+        TRY(text_of(p, arena, &text));
+        p->document->vectors[p->whole] = find_or_add(&known, text)->vector.values;
+        if (known.len > len_before) {
+            TRY(b->given->lists_missing ? SHOAL_OK : refuse_missing(b, p->document, why));
+            TRY(ARRAY_PUSH(arena, b->missing, b->missing_len, &missing_cap, text));
+        }
+    }
+    share_vectors(sharing);
+    return SHOAL_OK;
+}
+
+static enum shoal_err take_given(struct documents_batch *b, struct errbuf *why)
+{
+    struct wanted_chunk *wanted = NULL;
+    size_t len = 0;
+    b->embedder = slice_from_str(b->collection->embedder);
+    for (struct document_in *d = b->in.list; d < b->in.list + b->in.len; d++) {
+        TRY(find_former(b, d, why));
+        for (size_t k = 0; k < d->chunks_len; k++) {
+            d->vectors[k] = d->chunks[k].text.len > 0 ? d->vector.values : NULL;
+        }
+    }
+    if (collection_embedder_kind(b->collection) == EMBEDDER_NONE) {
+        return SHOAL_OK;
+    }
+    TRY(documents_reuse_vectors(b, &wanted, &len, why));
+    return take_passages(b, why);
+}
+
 enum shoal_err documents_embed(struct documents_batch *b, struct errbuf *why)
 {
     struct collection view;
@@ -381,6 +477,9 @@ enum shoal_err documents_embed(struct documents_batch *b, struct errbuf *why)
     }
     if (!needs_vectors) {
         return SHOAL_OK;
+    }
+    if (collection_lacks_model(b->collection)) {
+        return take_given(b, why);
     }
     const enum shoal_err rc = embed_changed(b, why);
     documents_move_refused(&b->in);

@@ -4,6 +4,9 @@
  * (documents_reuse.h). So an edit costs no more than it changes, and a rename or a copy nothing. A
  * batch with a ticket takes what is there, and leaves the rest to the backlog.
  *
+ * The caller's embedder is never asked: its vectors come with the request (rag/given_vectors.h),
+ * and the texts that lack one are refused or listed. A collection of words alone gets no vectors.
+ *
  * While a collection has a standby embedder (standby.h), each chunk gets a vector of both.
  *
  * Private to this directory. Threads: as the request; blocks for as long as the embedder takes. */

@@ -107,6 +107,9 @@ void documents_hash(struct document_in *d)
     const uint64_t begin[] = { d->first_chunk, d->first_begin, d->text_len };
     uint64_t digest = MIX(0, BYTES_OF(begin), d->title,
                           documents_is_scan(d) ? d->file_hash : SLICE_LIT(""));
+    if (d->vector.values != NULL) {
+        digest = MIX(digest, given_vector_bytes(d->vector));
+    }
     for (size_t k = 0; k < d->chunks_len; k++) {
         digest = mix_chunk(digest, &d->chunks[k]);
     }

@@ -122,7 +122,7 @@ static void put_part(struct json_writer *w, const struct documents_batch *b,
 {
     bool is_deferred = false;
     for (size_t k = 0; k < d->chunks_len; k++) {
-        is_deferred |= documents_is_pending(d, k);
+        is_deferred |= documents_is_pending(b, d, k);
     }
     JSON_ADD(
         w, KV("part_hash", d->part_hash), KV("embedder", b->embedder),
@@ -180,9 +180,10 @@ static void put_digests(struct json_writer *w, const struct documents_batch *b,
     json_end_array(w);
 }
 
-bool documents_is_pending(const struct document_in *d, size_t chunk)
+bool documents_is_pending(const struct documents_batch *b, const struct document_in *d,
+                          size_t chunk)
 {
-    return !d->is_stored && d->chunks[chunk].text.len > 0 &&
+    return b->ticket.len > 0 && !d->is_stored && d->chunks[chunk].text.len > 0 &&
            (d->vectors[chunk] == NULL ||
             (d->standby_vectors != NULL && d->standby_vectors[chunk] == NULL));
 }
@@ -219,7 +220,7 @@ enum shoal_err documents_payload(const struct documents_batch *b, const struct d
              KV_IF(places.spans.len > 0, KV_RAW("spans", places.spans)));
     const bool has_tables = chunk == 0 && documents_put_tables(&w, d);
     put_digests(&w, b, d, chunk, has_tables);
-    JSON_ADD(&w, KV_IF(documents_is_pending(d, chunk), KV(BACKLOG_MEMBER, b->ticket)),
+    JSON_ADD(&w, KV_IF(documents_is_pending(b, d, chunk), KV(BACKLOG_MEMBER, b->ticket)),
              KV_IF(c->is_ocr, KV_BOOL("ocr", true)), KV_IF(c->is_tail, KV_BOOL("table_tail", true)),
              KV_IF(role->revision.len > 0, KV(REVISION_MEMBER, role->revision)));
     if (chunk == 0) {

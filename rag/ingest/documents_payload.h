@@ -38,7 +38,8 @@ SHOAL_MUST_CHECK enum shoal_err documents_facts_patch(const struct document_fact
                                                       struct arena *arena, struct slice *out);
 
 /* Returns whether the chunk is stored without a vector that it needs. */
-bool documents_is_pending(const struct document_in *d, size_t chunk);
+bool documents_is_pending(const struct documents_batch *b, const struct document_in *d,
+                          size_t chunk);
 
 /* Notes what the facts add to the document's points, for the two estimates below. */
 void documents_measure(struct document_in *d, const struct document_facts *facts);

@@ -7,6 +7,7 @@
 
 #include "extract/parser/pool.h"
 #include "query/query.h"
+#include "rag/given_vectors.h"
 #include "text/chunk/chunk.h"
 
 #define DOCUMENTS_MAX 1000   /* in one request */
@@ -51,8 +52,9 @@ struct document_in {
     struct slice ocr;        /* the setting of OCR for `data`; empty: the server's */
     struct slice encoding;   /* of `data`, as in struct extract_source; may be empty */
     struct slice set;        /* the name of the mirror that it belongs to; empty: none */
-    uint64_t expires_at;     /* seconds since 1970, or DOCUMENT_NEVER; 0: not given */
-    uint64_t if_version;     /* that the stored document must have; 0: none may be stored */
+    struct given_vector vector; /* of the whole text, for each of its chunks */
+    uint64_t expires_at;        /* seconds since 1970, or DOCUMENT_NEVER; 0: not given */
+    uint64_t if_version;        /* that the stored document must have; 0: none may be stored */
     bool has_if_version;
     bool is_update;    /* It must be stored, and keeps what this does not name. */
     bool may_be_empty; /* Without any text it loses its passages, and keeps its record. */
@@ -136,6 +138,7 @@ struct documents_request {
     struct slice metadata;            /* for it too, in their place: a JSON object */
     bool replaces;                    /* The fields that `metadata` lacks are removed. */
     const struct filter *filter;      /* It selects the documents to delete, instead of `list`. */
+    struct given_vectors given;
     /* The service sets these. */
     const struct caller *caller;
     const struct converters *converters; /* likewise; may be NULL */

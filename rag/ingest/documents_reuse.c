@@ -22,8 +22,10 @@
 
 enum shoal_err documents_digest(const struct documents_batch *b, struct document_in *d)
 {
-    /* The default embedder may change, and then its vectors are of no use. */
-    const struct slice model = b->collection->embedder[0] == '\0' ? b->embedder : SLICE_LIT("");
+    /* The default embedder may change, and then its vectors are of no use. Nor is the vector of a
+     * whole text that of a passage which stands in another. */
+    const struct slice model = b->collection->embedder[0] == '\0' ? b->embedder
+                                                                  : given_vector_bytes(d->vector);
     const uint64_t seed = documents_digest_seed(collection_owner(b->collection), model,
                                                 passage_own_title(d->title, d->id));
     d->digests = arena_array(b->ctx->arena, d->chunks_len, sizeof(*d->digests));

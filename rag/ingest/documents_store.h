@@ -30,7 +30,10 @@ struct documents_batch {
     struct vector_cache *cache; /* the request's; may be NULL */
     struct slice ticket;   /* of chunks that are left without a vector; empty: all are embedded */
     struct slice embedder; /* name of the model */
-    bool is_at_provider;   /* The model runs there. */
+    const struct given_vectors *given; /* the request's; NULL in the background */
+    struct slice *missing; /* the texts that the request wants listed; nothing is stored if any */
+    size_t missing_len;
+    bool is_at_provider; /* The model runs there. */
     uint64_t tokens;
     bool skips_errors; /* A document that cannot be stored goes to in.refused. */
     bool deletes;

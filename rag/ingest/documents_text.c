@@ -121,7 +121,8 @@ enum shoal_err documents_text(struct strict_request r, const struct shard_record
 
 /* --- updating --------------------------------------------------------------------------------- */
 
-/* A title is embedded with each passage, so a new one is stored as a new text is. */
+/* A title is embedded with each passage, so a new one is stored as a new text is. So is a vector.
+ */
 static enum shoal_err take_stored_text(struct strict_request r, const struct documents_head *head,
                                        bool is_kept, struct document_in *d)
 {
@@ -160,12 +161,17 @@ enum shoal_err documents_text_continue(struct strict_request r, struct document_
     }
     const bool is_kept = original.len > 0 && json_get(v, "text", &v) && json_kind(v) == JSON_STRING;
     const bool is_file = head.has_file || json_string_or(stored, "reader", "").len > 0;
-    if (d->text.data == NULL && d->title.data != NULL && !slice_equal(d->title, head.title) &&
-        !is_file) {
+    const bool has_vector = d->vector.values != NULL;
+    const bool has_new_title = d->title.data != NULL && !slice_equal(d->title, head.title);
+    if (d->text.data == NULL && (has_vector || has_new_title) && !is_file) {
         TRY(take_stored_text(r, &head, is_kept, d));
     }
     if (d->text.data == NULL) {
-        return SHOAL_OK;
+        return has_vector ? err_refuse(r.why,
+                                       "vector: the text of `%.*s` is not kept as it was "
+                                       "given, so the update needs `text` too",
+                                       (int)d->id.len, d->id.data)
+                          : SHOAL_OK;
     }
     /* Only a head with "reading_hash" tells the type of its text. */
     if (d->type.len == 0 && head.type.len == 0 &&

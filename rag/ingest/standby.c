@@ -162,12 +162,13 @@ enum shoal_err standby_choose(const struct collection *c, const struct query_con
                        c->embedder);
     }
     if (!is_active && !is_standby) {
-        return err_set(why, SHOAL_EINVAL,
-                       "embedder: the collection has no vectors of %.*s; its embedder is %s, and "
-                       "its standby is %s",
-                       (int)embedder.len, embedder.data,
-                       c->embedder[0] != '\0' ? c->embedder : "none",
-                       has_standby ? view->embedder : "none (`shoal embedder start` adds one)");
+        (void)err_set(why, SHOAL_EINVAL,
+                      "embedder: the collection has no vectors of %.*s; its embedder is %s, and "
+                      "its standby is %s",
+                      (int)embedder.len, embedder.data,
+                      c->embedder[0] != '\0' ? c->embedder : "none",
+                      has_standby ? view->embedder : "none");
+        return err_because(why, ERR_CAUSE_EMBEDDER, SHOAL_EINVAL);
     }
     TRY(is_active ? SHOAL_OK
                   : count(c, ctx, WHERE_ALL(ONLY_ACTIVE, WHERE_NONE(NO_TEXT)), &lacking, why));
@@ -386,6 +387,12 @@ static enum shoal_err start_change(struct gateway *g, const struct collection *c
     if (c->embedder[0] == '\0') {
         return err_set(why, SHOAL_EINVAL,
                        "the collection names no embedder, so its vectors may be anybody's");
+    }
+    if (collection_lacks_model(c) || embedder_kind_of(request->model) != EMBEDDER_OF_SERVER) {
+        return err_set(why, SHOAL_EINVAL,
+                       "the embedder cannot change from %s to %.*s, since both must be models of "
+                       "the server; store the documents in a new collection, and move an alias",
+                       c->embedder, json_quote_len(request->model), request->model.data);
     }
     TRY(passages_space(c, &space, why));
     struct model_router *router = model_router_for(gateway_model_router(g), ctx, c);

@@ -11,6 +11,7 @@
 #include "rag/parts.h"
 #include "rag/retrieve/keywords.h"
 #include "rag/retrieve/passage_metadata.h"
+#include "rag/retrieve/query_vector.h"
 #include "rag/retrieve/ranking.h"
 #include "rag/retrieve/recency.h"
 #include "rag/retrieve/signals.h"
@@ -238,6 +239,7 @@ struct hybrid_search {
     const struct passages_query *query;
     struct query_input vector;
     uint32_t space;
+    float baseline; /* the cosine of unrelated texts */
 };
 
 static enum shoal_err add_word_ways(const struct hybrid_search *s, size_t fields,
@@ -397,7 +399,6 @@ static enum shoal_err read_hits(const struct hybrid_search *s, const struct quer
                                 const struct query_answer *worded, struct passage *list,
                                 size_t *len)
 {
-    const float baseline = baseline_of(s->collection);
     *len = 0;
     for (size_t i = 0; i < scored->len + worded->len; i++) {
         const bool has_score = i < scored->len;
@@ -412,7 +413,7 @@ static enum shoal_err read_hits(const struct hybrid_search *s, const struct quer
         }
         p->is_by_words = !has_score;
         p->score = has_score ? hit->score : 0;
-        p->similarity = p->score != 0 ? fingerprint_rescale(p->score, baseline) : 0;
+        p->similarity = p->score != 0 ? fingerprint_rescale(p->score, s->baseline) : 0;
         *len += is_new;
     }
     return SHOAL_OK;
@@ -486,6 +487,22 @@ static enum shoal_err embed_question(struct gateway *g, struct hybrid_search *s,
     return out->backlog.problem.data == NULL ? SHOAL_ENOMEM : SHOAL_OK;
 }
 
+/* Searches a collection for which the server has no model. It has no backlog either. */
+static enum shoal_err search_given(struct gateway *g, struct hybrid_search *s,
+                                   struct query_answer *scored, struct query_answer *worded,
+                                   struct passages *out, struct errbuf *why)
+{
+    out->backlog = (struct backlog_status){ .pending = 0 };
+    out->truncated = false;
+    s->vector.vector = s->query->tuning.vector.values;
+    if (s->vector.vector == NULL) {
+        return search_words(s, worded, why);
+    }
+    TRY(search(g, s, scored, why));
+    return query_vector_baseline(s->collection, s->ctx, s->space, s->vector.vector, &s->baseline,
+                                 why);
+}
+
 /* `scored` is filled if the question has a vector; `worded` if not, or if passages are pending. */
 static enum shoal_err search_all(struct gateway *g, struct hybrid_search *s,
                                  struct query_answer *scored, struct query_answer *worded,
@@ -517,13 +534,16 @@ static enum shoal_err find(struct gateway *g, const struct collection *c,
                            const struct query_context *ctx, const struct passages_query *q,
                            struct passages *out, struct errbuf *why)
 {
-    struct hybrid_search s = {
-        .collection = c, .ctx = ctx, .query = q, .vector = { .kind = QUERY_INPUT_VECTOR }
-    };
+    struct hybrid_search s = { .collection = c,
+                               .ctx = ctx,
+                               .query = q,
+                               .vector = { .kind = QUERY_INPUT_VECTOR },
+                               .baseline = baseline_of(c) };
+    const bool lacks_model = collection_lacks_model(c);
     struct query_answer scored = { .len = 0 };
     struct query_answer worded = { .len = 0 };
     TRY(passages_space(c, &s.space, why));
-    TRY(search_all(g, &s, &scored, &worded, out, why));
+    TRY((lacks_model ? search_given : search_all)(g, &s, &scored, &worded, out, why));
     TRY(scored.len > 0 && worded.len > 0 ? drop_gone(&s, &worded, why) : SHOAL_OK);
     const struct query_answer *answer = s.vector.vector != NULL ? &scored : &worded;
     out->coverage = answer->coverage;
@@ -539,6 +559,9 @@ static enum shoal_err find(struct gateway *g, const struct collection *c,
     const uint64_t found_ns = clock_mono_ns(ctx->clock);
     struct signals_list found = { .list = list, .len = len };
     TRY(signals_measure(c, ctx, q, &found, why));
+    if (lacks_model && s.vector.vector == NULL) {
+        query_vector_estimate(found.list, found.len);
+    }
     if (q->tuning.recency.half_life_s > 0) {
         const uint64_t now_s = directory_time_s(gateway_parts(g)->directory, TIME_TO_STAMP);
         TRY(recency_measure(c, ctx, &q->tuning.recency, now_s, &found, why));
@@ -561,7 +584,13 @@ enum shoal_err passages_find(struct gateway *g, const struct collection *c,
     if (q->text.len == 0) {
         return err_set(why, SHOAL_EVALIDATION, "the text to look for is empty");
     }
-    enum shoal_err rc = find(g, c, ctx, q, out, why);
+    /* The order must not depend on which models happen to be on the machine. */
+    struct passages_query own = *q;
+    if (collection_lacks_model(c) && q->rerank == PASSAGES_RERANK_DEFAULT &&
+        q->tuning.rerank_depth == 0) {
+        own.rerank = PASSAGES_RERANK_NOT;
+    }
+    enum shoal_err rc = find(g, c, ctx, &own, out, why);
     /* A context makes the parts of its own passages. */
     for (size_t i = 0; rc == SHOAL_OK && q->budget.tokens == 0 && i < out->len; i++) {
         rc = q->skips_parts ? set_parts_if_unconfirmed(&out->list[i], ctx->arena)

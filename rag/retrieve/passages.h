@@ -10,6 +10,7 @@
 #include "base/json/json_type.h"
 #include "query/query.h"
 #include "rag/backlog.h"
+#include "rag/given_vectors.h"
 #include "server/documents/layout.h"
 #include "server/gateway/gateway.h"
 #include "server/service/search_timings.h"
@@ -127,6 +128,8 @@ struct passages_tuning {
     uint32_t rerank_depth; /* The reranker reads so many passages whole; up to PASSAGES_MAX. */
     bool by_words;         /* No embedder and no reranker is asked. */
     struct passages_recency recency;
+    /* The caller's (query_vector.h). All searches of an answer share it, with their own words. */
+    struct given_vector vector;
 };
 
 /* The caller prints the passages into so many tokens, and all that fit are read together. */

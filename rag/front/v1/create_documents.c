@@ -3,6 +3,7 @@
 #include "base/scope.h"
 #include "models/routing/document_embedder.h"
 #include "rag/front/routes.h"
+#include "rag/given_vectors.h"
 #include "rag/parts.h"
 #include "rag/service/inference/models.h"
 #include "server/catalog/zones_json.h"
@@ -33,6 +34,13 @@ static enum shoal_err warn_of_stand_in(struct call *call, const char *obstacle)
 static enum shoal_err find_embedder(struct call *call, struct json_value body, struct slice name,
                                     struct served_model *model, struct embedder_fingerprint *out)
 {
+    *model = (struct served_model){ .dim = 0 };
+    out->text[0] = '\0';
+    TRY(given_embedder_of_creation(body, name, &model->dim, &call->why));
+    if (model->dim > 0) {
+        (void)slice_put(model->name, sizeof(model->name), 0, name);
+        return SHOAL_OK;
+    }
     struct collection future = { .local_only = json_is_true(body, "local_only") };
     struct json_value zones;
     if (json_given(body, "zones", &zones) &&
@@ -68,6 +76,9 @@ static enum shoal_err keep_prefixes(struct call *call, struct served_model *mode
                                     struct collection_settings *settings)
 {
     struct embedder_prefixes *p = &model->prefixes;
+    if (embedder_kind_of(slice_from_str(model->name)) != EMBEDDER_OF_SERVER) {
+        return SHOAL_OK;
+    }
     embedder_prefixes_default(model->name, p);
     TRY(settings_default_embedder_text(settings, offsetof(struct embedder_settings, query_prefix),
                                        slice_from_str(p->query), call->arena));

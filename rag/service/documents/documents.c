@@ -233,7 +233,7 @@ static enum shoal_err split_update(struct call *call, const struct documents_req
         return SHOAL_EINVAL;
     }
     for (size_t k = 0; k < 2; k++) {
-        halves[k] = (struct update_half){ .request.defers = r->defers };
+        halves[k] = (struct update_half){ .request.defers = r->defers, .request.given = r->given };
         halves[k].list = arena_array(call->arena, r->len, sizeof(*r->list));
         TRY_ALLOC(halves[k].request.list = halves[k].list);
     }
@@ -255,6 +255,10 @@ static enum shoal_err update(struct call *call, const void *request, void *reply
     TRY(split_update(call, r, halves));
     if (halves[1].request.len > 0) {
         TRY(put(call, &halves[1].request, &halves[1].stored));
+    }
+    if (halves[1].stored.missing_len > 0) {
+        *out = halves[1].stored;
+        return SHOAL_OK;
     }
     if (halves[0].request.len > 0) {
         TRY(documents_change(call->gateway, call_strict(call), &halves[0].request, call->drawn_id,

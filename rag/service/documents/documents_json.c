@@ -204,14 +204,21 @@ static enum shoal_err take_expiry(struct json_reader *r, struct json_value v, vo
         .description = "With `true`, content without any text is not refused. The document then " \
                        "has no passages, and keeps its readers."
 
+#define VECTOR                                                                                  \
+    JSON_FIELD_AS("vector", struct document_in, vector, given_vector_type),                     \
+        .if_empty = JSON_LEFT_OUT,                                                              \
+        .description = "With the caller's embedder: the vector of the whole text. Each of its " \
+                       "passages gets it."
+
 static const struct json_key document_keys[] = {
     { JSON_FIELD_OPT("id", struct document_in, id),
-      .description = "Required; up to 1,024 bytes. It replaces the document with this id." },
+      .description = "Up to 1,024 bytes. It replaces the document with this id." },
     { JSON_FIELD_OPT("hash", struct document_in, hash),
       .description = "Up to 128 bytes that change with the content; by default a hash of it. A "
                      "last part needs that of the whole file." },
     { JSON_FIELD_OPT("text", struct document_in, text),
       .description = "The content. Either this or `data` is given." },
+    { VECTOR },
     { JSON_FIELD_OPT("title", struct document_in, title),
       .description = "It is stored with each chunk." },
     { JSON_FIELD_OPT("type", struct document_in, type),
@@ -282,6 +289,7 @@ static const struct json_key document_keys[] = {
       .description = "The line of the file with which `text` begins." },
 };
 const struct json_type document_new_type = { .name = "NewDocument",
+                                             .required = JSON_NAMES("id"),
                                              JSON_OBJECT_TYPE(struct document_in, document_keys) };
 
 /* A document that cannot be decoded keeps its problem, since the request may skip errors. */
@@ -348,6 +356,7 @@ static const struct json_key change_keys[] = {
     { JSON_FIELD("id", struct document_in, id), .required = true,
       .description = "The id of a stored document. Otherwise the error is 404." },
     { JSON_FIELD_OPT("text", struct document_in, text), .description = "The new text." },
+    { VECTOR },
     { JSON_FIELD_OPT("type", struct document_in, type),
       .description = "The type of `text`: `text/plain`, `text/markdown` or `text/html`. By default "
                      "that of the stored text." },
@@ -432,6 +441,7 @@ static const struct json_key put_keys[] = {
           "four may be given, each followed by a slash; missing ones are then skipped." },
     { JSON_FIELD_OPT("skip_errors", struct documents_request, skip_errors),
       .description = "With `true`, a bad document gets an `error` and the others are stored." },
+    GIVEN_VECTORS_KEYS(struct documents_request, given),
     { REQUEST_SHARD_KEY },
 };
 
@@ -451,7 +461,9 @@ static enum shoal_err take_put(struct json_reader *r, struct json_value body, vo
 {
     TRY(documents_take_new(r, body, out));
     struct slice unknown = { NULL, 0 };
-    struct json_reader own = { .why = r->why, .manner = r->manner, .ignored = &unknown };
+    struct json_reader own = {
+        .arena = r->arena, .why = r->why, .manner = r->manner, .ignored = &unknown
+    };
     TRY(JSON_READ(&own, body, put_keys, out));
     return unknown.data != NULL ? refuse_body(r) : SHOAL_OK;
 }
@@ -465,6 +477,7 @@ static const struct json_key update_keys[] = {
                      "step. After an error some of the others may be changed." },
     { JSON_FIELD_OPT("defer", struct documents_request, defers),
       .description = "With `true`, new texts are embedded in the background." },
+    GIVEN_VECTORS_KEYS(struct documents_request, given),
     { REQUEST_SHARD_KEY },
 };
 

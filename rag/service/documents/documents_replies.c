@@ -80,6 +80,10 @@ static const struct json_key stored_keys[] = {
       .description = "How many tokens were embedded." },
     { JSON_FIELD("pending", struct documents_stored, pending), .if_empty = JSON_LEFT_OUT,
       .description = "How many chunks were left without a vector, with `defer`." },
+    { JSON_FIELD_LIST("missing", struct documents_stored, missing, missing_len, json_slice_type),
+      .if_empty = JSON_LEFT_OUT,
+      .description = "With `list_missing`: the texts to embed. Nothing was stored. Send the "
+                     "request again, with their `vectors`." },
 };
 const struct json_type documents_stored_type = { JSON_OBJECT_TYPE(struct documents_stored,
                                                                   stored_keys) };

@@ -35,6 +35,7 @@ static const struct json_key request_keys[] = {
       .description = "With `true`, a request without any record deletes the whole set." },
     { JSON_FIELD_OPT("defer", struct mirror_request, put.defers),
       .description = "With `true`, the records are embedded in the background." },
+    GIVEN_VECTORS_KEYS(struct mirror_request, put.given),
     { REQUEST_SHARD_KEY },
 };
 
@@ -136,7 +137,8 @@ static enum shoal_err mirror(struct call *call, const void *request, void *reply
         return err_refuse(&call->why, "shard_key: a set lies under one key");
     }
     TRY(m->put.len > 0 ? store(call, m, out) : SHOAL_OK);
-    return m->has_more ? SHOAL_OK : delete_rest(call, m, &out->deleted);
+    return m->has_more || out->stored.missing_len > 0 ? SHOAL_OK
+                                                      : delete_rest(call, m, &out->deleted);
 }
 
 const struct handler mirror_documents_handler = {

@@ -1,6 +1,7 @@
 /* The operations that add, list, synchronise and delete sources. */
 #include "base/json/json_literal.h"
 #include "base/mem.h"
+#include "base/point/embedder_name.h"
 #include "base/scope.h"
 #include "rag/background/source_job.h"
 #include "rag/background/sources.h"
@@ -205,9 +206,26 @@ static enum shoal_err apply_rules(struct call *call, const struct named_source *
 }
 
 /* The collection first learns the rules that may have been stamped into it. */
+/* The server stores the files of a source by itself, so no caller could bring their vectors. */
+static enum shoal_err check_embedder(struct call *call, const struct named_source *s)
+{
+    struct collection_settings settings;
+    TRY(settings_parse(slice_from_str(s->collection->settings), call->arena, &settings,
+                       &call->why));
+    if (embedder_kind_of(settings.embedder) != EMBEDDER_OF_CALLER) {
+        return SHOAL_OK;
+    }
+    (void)err_set(&call->why, SHOAL_EINVAL,
+                  "the server cannot embed a source with %.*s; ingest the folder from a client "
+                  "that has this embedder",
+                  (int)settings.embedder.len, settings.embedder.data);
+    return err_because(&call->why, ERR_CAUSE_VECTOR_MISSING, SHOAL_EINVAL);
+}
+
 static enum shoal_err change(struct call *call, struct named_source *s,
                              const struct source_settings *set)
 {
+    TRY(check_embedder(call, s));
     TRY(check_settings(call, s, set));
     if (set->has_rules && !settings_access_has_rules(s->collection->settings)) {
         TRY(apply_rules(call, s));

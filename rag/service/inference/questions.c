@@ -12,6 +12,7 @@
 #include "rag/retrieve/excerpt.h"
 #include "rag/retrieve/passage_metadata.h"
 #include "rag/retrieve/per_document.h"
+#include "rag/retrieve/query_vector.h"
 #include "rag/retrieve/recency.h"
 #include "rag/retrieve/signals.h"
 #include "rag/service/documents/known_fields.h"
@@ -162,6 +163,7 @@ static const struct json_key search_keys[] = {
     { WEIGHTS_KEY(struct passages_query, tuning) },
     { RECENCY_KEY(struct passages_query, tuning.recency) },
     { EMBEDDER_KEY(struct passages_query, embedder) },
+    { GIVEN_QUERY_KEY(struct passages_query, tuning.vector) },
     { JSON_FIELD_OPT("explain", struct passages_query, explains),
       .description = "Adds `signals` to each passage." },
     { HIGHLIGHT_KEY(struct passages_query, highlights) },
@@ -192,6 +194,7 @@ static enum shoal_err search_passages(struct call *call, const void *request, vo
                        "rerank_depth: cannot be given if rerank is false");
     }
     TRY(choose_embedder(call, q->embedder));
+    TRY(query_vector_check(call->part, &q->tuning, &call->why));
     TRY(hold_to_strict_mode(call, q->is_unlimited ? 1 : q->limit, q->filter));
     TRY(q->takes_any_field ? SHOAL_OK : known_fields_check(call, q->filter));
     TRY(known_fields_check_recency(call, &q->tuning.recency));
@@ -254,6 +257,7 @@ static const struct json_key context_keys[] = {
     { WEIGHTS_KEY(struct context_request, search.tuning) },
     { RECENCY_KEY(struct context_request, search.tuning.recency) },
     { EMBEDDER_KEY(struct context_request, search.embedder) },
+    { GIVEN_QUERY_KEY(struct context_request, search.tuning.vector) },
     { SHOW_KEY(struct context_request, show_metadata) },
     { REQUEST_SHARD_KEY },
 };
@@ -468,6 +472,7 @@ enum shoal_err service_ask(struct call *call, const struct ask_request *request,
                            service_answer_fn *on_event, void *arg, struct answer *out)
 {
     TRY(check_question(call, request->question));
+    TRY(query_vector_check(call_strict(call).collection, &request->tuning, &call->why));
     TRY(hold_to_strict_mode(call, request->limit, request->filter));
     TRY(known_fields_check(call, request->filter));
     TRY(known_fields_check_recency(call, &request->tuning.recency));
@@ -555,7 +560,8 @@ static const struct json_key message_keys[] = {
     { .name = "role", .type = &json_slice_type, .description = "`user`, `assistant` or `system`." },
     { .name = "content", .type = &json_slice_type, .description = "The message's text." },
 };
-static const struct json_type message_type = { JSON_OBJECT_TYPE(struct ask_body, message_keys) };
+static const struct json_type message_type = { .name = "Message",
+                                               JSON_OBJECT_TYPE(struct ask_body, message_keys) };
 
 static enum shoal_err take_number(struct json_reader *r, struct json_value v, void *u32_out)
 {
@@ -623,6 +629,7 @@ static const struct json_key ask_keys[] = {
     { DEPTH_KEY(struct ask_body, ask.tuning.rerank_depth) },
     { WEIGHTS_KEY(struct ask_body, ask.tuning) },
     { RECENCY_KEY(struct ask_body, ask.tuning.recency) },
+    { GIVEN_QUERY_KEY(struct ask_body, ask.tuning.vector) },
     { EMBEDDER_KEY(struct ask_body, embedder) },
     { HIGHLIGHT_KEY(struct ask_body, ask.highlights) },
     { SHOW_KEY(struct ask_body, ask.show_metadata) },

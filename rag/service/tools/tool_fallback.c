@@ -1,6 +1,7 @@
 #include "rag/service/tools/tool_fallback.h"
 
 #include "base/json/json_members.h"
+#include "base/scope.h"
 #include "rag/ask/ask.h"
 #include "rag/context/context.h"
 #include "rag/ingest/documents_prepare.h"
@@ -57,6 +58,20 @@ static enum shoal_err run_in_time(struct call *call, tool_shortcut_fn *const *sh
     }
 }
 
+/* An assistant cannot make the vectors of the caller's embedder, so it searches by words. */
+static enum shoal_err do_without_vector(struct call *call, struct passages_tuning *tuning)
+{
+    static const float weights[SIGNALS] = {
+        [SIGNAL_WORDS] = 1, [SIGNAL_NAME] = 1, [SIGNAL_RERANKER] = 1
+    };
+    if (collection_embedder_kind(call->part) != EMBEDDER_OF_CALLER) {
+        return SHOAL_OK;
+    }
+    tuning->weights = weights;
+    return call_warn(call, "the server lacks the embedder %s, so this went by words alone",
+                     call->part->embedder);
+}
+
 static const char *search_by_words(void *request)
 {
     ((struct passages_query *)request)->tuning.by_words = true;
@@ -91,6 +106,7 @@ enum shoal_err tool_fallback_search(struct call *call, struct json_value argumen
                                            UINT32_MAX);
     q->is_unlimited = tokens > 0 && json_f64_or(arguments, "limit", 0) == 0;
     q->budget = context_budget(tokens, SLICE_LIT(""));
+    TRY(do_without_vector(call, &q->tuning));
     return run_in_time(call, (tool_shortcut_fn *[]){ search_by_words }, 1, request, reply);
 }
 
@@ -98,6 +114,7 @@ enum shoal_err tool_fallback_ask(struct call *call, struct json_value arguments,
                                  void *reply)
 {
     (void)arguments;
+    TRY(do_without_vector(call, &((struct ask_request *)request)->tuning));
     const struct passages *found = &((const struct answer *)reply)->passages;
     const enum shoal_err rc = run_in_time(call, (tool_shortcut_fn *[]){ ask_quickly, ask_by_words },
                                           2, request, reply);

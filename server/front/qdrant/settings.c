@@ -289,6 +289,16 @@ static enum shoal_err take_embedder(struct json_reader *r, struct json_value v, 
                : json_wrong(r, v, "the name of a model");
 }
 
+/* Whoever has chosen the embedder has read this too. */
+static enum shoal_err take_dimensions(struct json_reader *r, struct json_value v, void *out)
+{
+    const struct settings_reading *reading = r->context;
+    (void)v;
+    (void)out;
+    return reading->has_embedder ? SHOAL_OK
+                                 : err_refuse(r->why, "give it as the `size` of `vectors`");
+}
+
 static enum shoal_err take_flag(struct json_reader *r, struct json_value v, void *bool_out)
 {
     const struct settings_reading *reading = r->context;
@@ -390,7 +400,8 @@ static const struct json_key keys[] = {
       .type = &qdrant_wal_type },
     { JSON_KEEP(struct slice, "embedder", struct collection_settings, embedder, take_embedder,
                 json_put_kept_text),
-      .description = "The model that embeds documents and questions." },
+      .description = "The model that embeds documents and questions; or `caller:NAME` if the "
+                     "caller brings the vectors, or `none` for words alone." },
     { JSON_KEEP_RECORD(struct embedder_settings, "embedder_config", struct collection_settings,
                        embedder_config, settings_embedder_table),
       .type = &qdrant_embedder_type },
@@ -412,10 +423,13 @@ static const struct json_key keys[] = {
                          take_rescoring),
       .type = &json_raw_type, .description = "It has no effect." },
     { JSON_BY("init_from", take_source), .type = &source_type },
+    { JSON_BY("dimensions", take_dimensions), .type = &json_u32_type,
+      .description = "The dimension of the caller's embedder, which needs it." },
 };
 const struct json_table rest_settings_table = { JSON_TABLE(struct collection_settings, keys) };
-const struct json_type qdrant_settings_type = { JSON_KEYS(keys) };
-/* "vectors" is the first key. */
+/* "vectors" is the first key, and "dimensions" the last. */
+const struct json_type qdrant_settings_type = { .keys = keys,
+                                                .keys_len = sizeof(keys) / sizeof(keys[0]) - 1 };
 const struct json_type qdrant_documents_settings_type = {
     .keys = keys + 1, .keys_len = sizeof(keys) / sizeof(keys[0]) - 1
 };
