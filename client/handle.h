@@ -23,6 +23,8 @@
     "this build of Shoal is the database alone, without %s; `make` or the package shoal gives " \
     "the whole product"
 
+struct handle_embedder;
+
 /* Immutable once open, but for `latest`. */
 struct shoal {
     struct backend *backend;
@@ -33,6 +35,7 @@ struct shoal {
     size_t own_key_at;  /* The bytes before this one name whom it acts for (wire/acting.h). */
     atomic_bool latest; /* shoal_read_latest */
     bool partial;       /* shoal_partial */
+    struct handle_embedder *embedder; /* client/embedder.h; NULL: none */
 };
 
 static inline struct backend_terms handle__terms(const struct shoal *db, uint32_t timeout_ms)

@@ -5,6 +5,7 @@
 #include "base/mem.h"
 #include "base/scope.h"
 #include "base/shard_key.h"
+#include "client/embedder.h"
 
 struct reply {
     struct json_doc *doc;
@@ -117,7 +118,8 @@ void records__put_fields(struct json_writer *w, const void *fields)
     JSON_ADD(w, text_if_given("title", f->title), text_if_given("source", f->source),
              text_if_given("expires_at", f->expires_at), KV_IF(f->ttl_s > 0, KV("ttl", f->ttl_s)),
              KV_IF(f->allow_empty, KV_BOOL("allow_empty", true)),
-             KV_IF(f->if_version != NULL, KV("if_version", *f->if_version)));
+             KV_IF(f->if_version != NULL, KV("if_version", *f->if_version)),
+             embedder__vector_member(f->vector, f->dim));
 }
 
 static enum shoal_err update_one(struct shoal *db, const char *collection,

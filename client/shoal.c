@@ -9,6 +9,7 @@
 #include "base/percent.h"
 #include "base/scope.h"
 #include "client/block.h"
+#include "client/embedder.h"
 #include "client/handle.h"
 #include "wire/acting.h"
 #include "wire/message.h"
@@ -119,8 +120,12 @@ int shoal_open(const char *url, const struct shoal_options *options, struct shoa
 struct shoal handle__as_itself(const struct shoal *db)
 {
     const bool has_key = db->key != NULL && db->key[db->own_key_at] != '\0';
-    return (struct shoal){ db->backend, db->clock, db->rand, db->timeout_ms,
-                           .key = has_key ? db->key + db->own_key_at : NULL };
+    return (struct shoal){ db->backend,
+                           db->clock,
+                           db->rand,
+                           db->timeout_ms,
+                           .key = has_key ? db->key + db->own_key_at : NULL,
+                           .embedder = db->embedder };
 }
 
 /* Makes another handle to the backend. Its credential is `acting`, followed by that of `db`. */
@@ -139,6 +144,7 @@ static enum shoal_err derive(const struct shoal *db, struct buf *acting, struct 
     (void)buf_append_slice(acting, slice_from_str(db->key));
     TRY(buf_cstr(acting) == NULL ? acting->failed : SHOAL_OK);
     other->key = acting->len > 0 ? buf_detach(acting, &len) : NULL;
+    other->embedder = embedder__ref(db->embedder);
     atomic_fetch_add(&db->backend->shares, 1);
     *out = TAKE(other);
     return SHOAL_OK;
@@ -162,6 +168,27 @@ int shoal_partial(struct shoal *db, struct shoal **out, char *why)
         shoal_read_latest(*out, atomic_load(&db->latest));
     }
     return status;
+}
+
+int shoal_with_embedder(struct shoal *db, const struct shoal_embedder *embedder, struct shoal **out,
+                        char *why)
+{
+    struct errbuf err = { 0 };
+    struct handle_embedder *own = NULL;
+    *out = NULL;
+    const enum shoal_err rc = embedder__new(embedder, &own, &err);
+    if (rc != SHOAL_OK) {
+        return handle__finish(rc, &err, why);
+    }
+    const int status = shoal_share(db, db->timeout_ms, out, why);
+    if (status != SHOAL_E_OK) {
+        embedder__unref(own);
+        return status;
+    }
+    embedder__unref((*out)->embedder);
+    (*out)->embedder = own;
+    shoal_read_latest(*out, atomic_load(&db->latest));
+    return SHOAL_E_OK;
 }
 
 static void add_name(struct buf *acting, const char *field, const char *name)
@@ -224,6 +251,7 @@ void shoal_close(struct shoal *db)
     if (atomic_fetch_sub(&db->backend->shares, 1) == 0) {
         db->backend->ops->close(db->backend);
     }
+    embedder__unref(db->embedder);
     mem_free(db->key);
     mem_free(db);
 }
@@ -259,8 +287,7 @@ enum shoal_err handle__call_path(struct shoal *db, const char *method, const cha
     if (body->failed != SHOAL_OK) {
         return err_set(why, body->failed, "the request: %s", err_text(body->failed));
     }
-    TRY(db->backend->ops->call(db->backend, method, path, buf_slice(body),
-                               handle__terms(db, db->timeout_ms), &json, why));
+    TRY(embedder__call(db, method, path, buf_slice(body), &json, why));
     const enum shoal_err rc = json_parse(slice_from_str(json), &answer, why);
     TRY(rc == SHOAL_EPARSE ? err_prefix(why, SHOAL_EPROTO, "the answer") : rc);
     if (!json_get(json_root(answer), "result", result)) {
@@ -322,8 +349,7 @@ int shoal_call(struct shoal *db, const char *method, const char *path, const cha
                                       "needed"),
                               &err, why);
     }
-    enum shoal_err rc = db->backend->ops->call(db->backend, method, path, slice_from_str(body),
-                                               handle__terms(db, db->timeout_ms), json, &err);
+    enum shoal_err rc = embedder__call(db, method, path, slice_from_str(body), json, &err);
     return handle__finish(rc, &err, why);
 }
 
@@ -458,6 +484,7 @@ static enum shoal_err get_context(struct shoal *db, const char *collection,
     TRY_PREFIX(json_parse(slice_from_str(q->recency != NULL ? q->recency : "{}"), &recency, why),
                why, "recency");
     TRY(JSON_BUILD(&body, KV("text", slice_from_str(q->text)),
+                   embedder__vector_member(q->vector, q->dim),
                    KV_IF(q->recency != NULL, KV("recency", json_root(recency))),
                    KV_IF(q->max_tokens > 0, KV("max_tokens", q->max_tokens)),
                    KV_IF(q->limit > 0, KV("limit", q->limit)),
@@ -550,13 +577,17 @@ int shoal_ask(struct shoal *db, const char *collection, const char *json_request
     }
     char path[3 + HANDLE_PATH_MAX] = "/v1";
     enum shoal_err rc = handle__read_path(path + 3, collection, route, handle__reading(db), &err);
+    SCOPED(buf_release) struct buf body = buf_make(HANDLE_BODY_MAX);
+    if (rc == SHOAL_OK) {
+        rc = embedder__complete_query(db, slice_from_str(json_request), &body, &err);
+    }
     if (rc != SHOAL_OK) {
         return handle__finish(rc, &err, why);
     }
     struct client_listener l = {
         .event = event, .arg = arg, .is_polled = (flags & SHOAL_ASK_POLL) != 0, .why = &err
     };
-    rc = db->backend->ops->stream(db->backend, "POST", path, slice_from_str(json_request),
+    rc = db->backend->ops->stream(db->backend, "POST", path, buf_slice(&body),
                                   handle__terms(db, db->timeout_ms), on_piece, &l, &err);
     return handle__finish(l.rc != SHOAL_OK ? l.rc : rc, &err, why);
 }

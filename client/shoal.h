@@ -1,11 +1,13 @@
 /* libshoal: the C client of Shoal, a distributed vector search engine.
  *
- * One API, three ways to reach the data:
+ * One API, several ways to reach the data:
  *
  *     shoal://HOST:PORT     a running shoald, over the network (libshoal)
  *     http://HOST:PORT      the same by its HTTP port, also with TLS and keys (libshoal-embedded)
  *     file:///DIR           the engine inside this process, over its own data directory
  *                           (libshoal-embedded, the same header); one process at a time
+ *     temporary://          the same over a new, empty directory in $TMPDIR, which is removed with
+ *                           its last handle; nothing in it is synced
  *
  *     struct shoal *db = NULL;
  *     char why[SHOAL_WHY_MAX];
@@ -117,6 +119,35 @@ void shoal_close(struct shoal *db);
  * all that anybody was told is written. Otherwise any replica answers, and the last writes of
  * others may be missing for a moment. */
 void shoal_read_latest(struct shoal *db, bool latest);
+
+/* --- the caller's embedder ------------------------------------------------------------------ */
+
+/* Texts that need their vectors. The library makes it, and it lasts for one call of `embed`. */
+struct shoal_embedding {
+    const char *const *texts; /* UTF-8 */
+    size_t len;
+    bool is_query; /* Otherwise they are passages. */
+};
+/* Returns room for the vectors, a row of `dim` floats for each text, which `embed` then fills.
+ * NULL: there is no memory, or `dim` is not from 1 to 65,536. */
+float *shoal_embedding_rows(struct shoal_embedding *job, uint32_t dim);
+
+struct shoal_embedder {
+    /* With `embed` this is any name of yours, which collections show as "caller:NAME". Without, it
+     * is a name as in the HTTP API: "none" for words alone, "caller:NAME", or a server's model. */
+    const char *name;
+    uint32_t dim; /* 0: not known. Before a collection is made, one word is then embedded. */
+    /* It may be NULL. It is called once for each request with new passages or with a query, maybe
+     * on a thread of the library, and no timeout runs meanwhile. If it returns false, the call ends
+     * with SHOAL_E_CANCELED. */
+    bool (*embed)(void *arg, struct shoal_embedding *job);
+    void *arg; /* It must outlive the handle, and those that are derived from it. */
+};
+/* As shoal_share, with the timeout of `db`. Collections of documents that are made through the new
+ * handle get this embedder, and those with another one refuse its texts and queries. It holds for
+ * shoal_call too, and for handles that are derived from this one. `embedder` is copied. */
+int shoal_with_embedder(struct shoal *db, const struct shoal_embedder *embedder, struct shoal **out,
+                        char *why);
 
 /* --- collections ---------------------------------------------------------------------------- */
 
@@ -346,6 +377,8 @@ struct shoal_context_query {
     uint32_t limit;      /* of hits; 0: as many as fit */
     const char *filter;  /* JSON as in the HTTP API; NULL: none */
     const char *recency; /* likewise: {"half_life": seconds, ..}, which prefers newer passages */
+    const float *vector; /* of the question, for a collection with the caller's embedder; or NULL */
+    uint32_t dim;
 };
 
 /* Fills a budget of tokens with the best passages of a collection of documents. *text is numbered
@@ -512,6 +545,9 @@ struct shoal_fields {
     /* The version that the stored document must have; 0: none may be stored. Otherwise the call
      * gives SHOAL_E_INVALID, with the cause "version_mismatch". */
     const uint64_t *if_version;
+    /* Of the whole content, for a collection with the caller's embedder. Each passage gets it. */
+    const float *vector;
+    uint32_t dim;
 };
 
 /* It has exactly one of `text`, `bytes`, `path` and `stream`. Only a text may have no bytes. */

@@ -157,6 +157,8 @@ class Fields(ctypes.Structure):
         ("ttl_s", c_uint32),
         ("allow_empty", c_bool),
         ("if_version", POINTER(c_uint64)),
+        ("vector", POINTER(ctypes.c_float)),
+        ("dim", c_uint32),
     ]
 
 
