@@ -15,6 +15,7 @@ from __future__ import annotations
 from ._answers import AnswerStream
 from ._library import lib as _lib
 from .database import Collection, Database, open
+from .embedder import Embedder
 from .errors import (
     AlreadyExists,
     Canceled,
@@ -66,6 +67,7 @@ __all__ = [
     "Denied",
     "Document",
     "Documents",
+    "Embedder",
     "Error",
     "Folder",
     "Ingested",

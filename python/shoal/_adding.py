@@ -17,14 +17,16 @@ import warnings
 from collections.abc import Iterable, Mapping
 from contextlib import ExitStack
 from dataclasses import dataclass, field
-from typing import Any, Protocol, Union
+from typing import TYPE_CHECKING, Any, Protocol, Union
 
 from . import _ingest, _library
-from ._arrays import inexact_integer, to_document_id, to_json, to_plain
-from ._connection import Connection
+from ._arrays import Matrix, inexact_integer, to_document_id, to_json, to_plain
 from ._ingest import OnProgress
 from .errors import InvalidRequest, NotFound
 from .results import Ingested
+
+if TYPE_CHECKING:
+    from ._documents import DocumentWriting
 
 #: The server keeps 6 MiB of an original; this leaves room beside the text.
 ORIGINAL_TEXT_BYTES = 5 << 20
@@ -51,6 +53,7 @@ class NewDocument:
     title: str | None = None
     source: str | None = None
     if_version: int | None = None
+    vector: memoryview[float] | None = None
 
 
 @dataclass(frozen=True)
@@ -111,6 +114,7 @@ def documents_of(
     titles: Iterable[str | None] | None = None,
     sources: Iterable[str | None] | None = None,
     if_versions: Iterable[int | None] | int | None = None,
+    vectors: object = None,
 ) -> list[NewDocument]:
     if isinstance(contents, Mapping):
         raise InvalidRequest("texts is a mapping; write add(d.values(), ids=d.keys())")
@@ -134,6 +138,10 @@ def documents_of(
         _each("versions", if_versions, count),
     ):
         document.title, document.source, document.if_version = title, source, version
+    if vectors is not None:
+        rows = Matrix(vectors)
+        for document, row in zip(documents, _each("vectors", range(rows.len), count)):
+            document.vector = rows.row(row)
     return documents
 
 
@@ -192,6 +200,9 @@ def _fields_of(document: NewDocument, options: Options) -> _library.Fields:
         if not 0 <= version < 1 << 64:
             raise InvalidRequest(f"{document.id}: {version} is no version")
         out.if_version = ctypes.pointer(ctypes.c_uint64(version))
+    if document.vector is not None:
+        out.dim = len(document.vector)
+        out.vector = (ctypes.c_float * out.dim).from_buffer_copy(document.vector)
     return out
 
 
@@ -223,7 +234,7 @@ def _convert(document: NewDocument, options: Options, files: ExitStack) -> _libr
 
 
 def add(
-    connection: Connection, collection: str, documents: Iterable[NewDocument], options: Options
+    collection: DocumentWriting, documents: Iterable[NewDocument], options: Options
 ) -> Ingested:
     """Stores the last document of each id. All are encoded first, so that a value that cannot be
     stored refuses the call before any is."""
@@ -237,4 +248,5 @@ def add(
             flags=_ingest.flags_of(options.keep_originals, options.defer),
             encoding=_library.text(options.encoding),
         )
-        return _ingest.run(connection, "shoal_add", collection, what, options.progress)
+        connection, name, embedder = collection._connected(), collection.name, collection.embedder
+        return _ingest.run(connection, "shoal_add", name, what, options.progress, embedder)

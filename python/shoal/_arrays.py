@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import ctypes
 import datetime
 import json
 import struct
@@ -59,6 +60,13 @@ class Matrix:
 
     def row_address(self, row: int) -> int:
         return self.address + 4 * self.dim * row
+
+    def row(self, row: int) -> memoryview[float]:
+        """A copy of one vector."""
+        return memoryview(ctypes.string_at(self.row_address(row), 4 * self.dim)).cast("f")
+
+    def to_lists(self) -> list[list[float]]:
+        return [list(self.row(row)) for row in range(self.len)]
 
 
 def pack_vector(vector: Any) -> bytes:

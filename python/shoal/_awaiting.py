@@ -5,14 +5,15 @@ from __future__ import annotations
 import asyncio
 import concurrent.futures
 import contextlib
+import contextvars
 import os
 import threading
 from collections import deque
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Coroutine
 from typing import Any
 
 from . import _library
-from .errors import CANCELED, of
+from .errors import CANCELED, InvalidRequest, of
 
 #: So many calls run at once in a process, each on a thread. Further ones wait for their turn.
 #: Answers are not counted, so that a slow model holds up nothing else; the server limits them.
@@ -48,6 +49,7 @@ class _Queue:
             del job  # Its result may be a database, whose end must not run under the lock.
 
 
+_loop: contextvars.ContextVar[asyncio.AbstractEventLoop] = contextvars.ContextVar("loop")
 _queue = _Queue()
 os.register_at_fork(after_in_child=_queue.reset)
 
@@ -67,14 +69,17 @@ def _waker(future: asyncio.Future[None]) -> Callable[[], None]:
 
 
 async def on_worker[T](call: Callable[[], T]) -> T:
-    """Returns the call's result. Once the task is cancelled, the call sends no further request."""
+    """Returns the call's result. It runs with a copy of the task's context. Once the task is
+    cancelled, the call sends no further request."""
     done: asyncio.Future[None] = asyncio.get_running_loop().create_future()
     outcome: concurrent.futures.Future[T] = concurrent.futures.Future()
     cancellation, wake = _library.Cancellation(), _waker(done)
+    context = contextvars.copy_context()
+    context.run(_loop.set, done.get_loop())
 
     def job() -> None:
         try:
-            outcome.set_result(_library.run_under(cancellation, call))
+            outcome.set_result(context.run(_library.run_under, cancellation, call))
         except BaseException as error:  # noqa: BLE001 - raised in the task
             outcome.set_exception(error)
         wake()
@@ -101,6 +106,19 @@ async def until_ready(events: _library.Events[Any]) -> None:
             events.wakers.remove(wake)
 
 
+def _run_on(loop: asyncio.AbstractEventLoop, coroutine: Coroutine[Any, Any, object]) -> object:
+    """A worker waits for the coroutine, and raises what that raises."""
+    if _library.is_canceled():
+        coroutine.close()
+    else:
+        future = asyncio.run_coroutine_threadsafe(coroutine, loop)
+        while not _library.is_canceled():
+            if concurrent.futures.wait([future], timeout=1).done:
+                return future.result()
+        future.cancel()
+    raise of(CANCELED, "the call was cancelled")
+
+
 def on_loop[T](callback: Callable[[T], object]) -> Callable[[T], object]:
     """Returns a function by which a worker has the callback run on this event loop. It waits for
     the callback, which may be a coroutine function, and raises what that raises."""
@@ -110,13 +128,17 @@ def on_loop[T](callback: Callable[[T], object]) -> Callable[[T], object]:
         result = callback(value)
         return await result if isinstance(result, Awaitable) else result
 
-    def call(value: T) -> object:
-        if not _library.is_canceled():
-            future = asyncio.run_coroutine_threadsafe(run(value), loop)
-            while not _library.is_canceled():
-                if concurrent.futures.wait([future], timeout=1).done:
-                    return future.result()
-            future.cancel()
-        raise of(CANCELED, "the call was cancelled")
+    return lambda value: _run_on(loop, run(value))
 
-    return call
+
+def result_of(awaitable: Awaitable[object]) -> object:
+    """Within a call of ``on_worker``, awaits on the loop of that call's task."""
+
+    async def run() -> object:
+        return await awaitable
+
+    loop = _loop.get(None)
+    if loop is None:
+        getattr(awaitable, "close", lambda: None)()  # a coroutine that nobody will await
+        raise InvalidRequest("an async embedder needs shoal.aio")
+    return _run_on(loop, awaitable if isinstance(awaitable, Coroutine) else run())

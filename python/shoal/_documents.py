@@ -5,16 +5,20 @@ from __future__ import annotations
 import os
 from abc import ABC, abstractmethod
 from collections.abc import Iterable, Mapping, Sequence
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
-from . import _adding, _ingest
+from . import _adding, _embedding, _ingest
 from ._adding import Content, Duration, Moment
 from ._arrays import inexact_integer, to_document_id
 from ._blocks import point_ids_among
 from ._connection import Connection
 from ._ingest import OnProgress
+from .embedder import Chosen
 from .errors import InvalidRequest
 from .results import Ingested, Uploaded
+
+if TYPE_CHECKING:
+    from ._arrays import Vector, Vectors
 
 Metadata = Mapping[str, Any]
 Readers = list[str] | str
@@ -43,13 +47,16 @@ class DocumentWriting(ABC):
     """These methods are those of a collection."""
 
     name: str
+    embedder: Chosen
     _connection: Connection
 
     @abstractmethod
     def _connected(self) -> Connection: ...
 
     @abstractmethod
-    def _call(self, method: str, rest: str, body: object | None = None) -> Any: ...
+    def _call(
+        self, method: str, rest: str, body: object | None = None, embedder: Chosen = None
+    ) -> Any: ...
 
     def ingest(
         self,
@@ -103,6 +110,7 @@ class DocumentWriting(ABC):
             defer=defer,
             labels=_ingest.labels_of(_exact(metadata), readers),
             encoding=encoding,
+            embedder=self.embedder,
         )
 
     def add(
@@ -111,6 +119,7 @@ class DocumentWriting(ABC):
         *,
         ids: Sequence[str | int] | None = None,
         metadatas: Sequence[Metadata | None] | None = None,
+        vectors: Vectors | None = None,
         titles: Sequence[str | None] | None = None,
         sources: Sequence[str | None] | None = None,
         expires_at: Moment | None = None,
@@ -130,13 +139,16 @@ class DocumentWriting(ABC):
         Each may be anything that :meth:`upload` takes, which explains the parameters. The first
         that cannot be stored raises an error; earlier ones may be stored.
 
+        :param vectors: one for each text, as lists or as an array.
         :param if_version: one for each text.
         """
-        documents = _adding.documents_of(texts, ids, metadatas, titles, sources, if_version)
+        documents = _adding.documents_of(
+            texts, ids, metadatas, titles, sources, if_version, vectors
+        )
         options = _adding.Options(
             type, readers, shard_key, defer, False, progress, expires_at, ttl, allow_empty, encoding
         )
-        _adding.add(self._connected(), self.name, documents, options)
+        _adding.add(self, documents, options)
         return [document.id for document in documents]
 
     def upload(
@@ -146,6 +158,7 @@ class DocumentWriting(ABC):
         id: str | None = None,
         type: str | None = None,
         metadata: Metadata | None = None,
+        vector: Vector | None = None,
         title: str | None = None,
         source: str | None = None,
         expires_at: Moment | None = None,
@@ -167,6 +180,7 @@ class DocumentWriting(ABC):
         :param id: by default the path or the stream's name, or else a new UUID. Its extension helps
             to tell the format: a text ``fees.md`` is Markdown.
         :param type: a media type such as ``text/markdown``, which counts before the extension.
+        :param vector: your own vector of the whole content, which each of its passages gets.
         :param source: its address, which citations show.
         :param expires_at: when it vanishes: a datetime, or a text of RFC 3339.
         :param ttl: the seconds or the timedelta until then, instead.
@@ -181,7 +195,7 @@ class DocumentWriting(ABC):
         """
         ids = None if id is None else [id]
         documents = _adding.documents_of(
-            [content], ids, [_exact(metadata)], [title], [source], [if_version]
+            [content], ids, [_exact(metadata)], [title], [source], [if_version], vector
         )
         options = _adding.Options(
             type,
@@ -195,7 +209,7 @@ class DocumentWriting(ABC):
             allow_empty,
             encoding,
         )
-        result = _adding.add(self._connected(), self.name, documents, options)
+        result = _adding.add(self, documents, options)
         id = documents[0].id
         return Uploaded(id, result.chunks, tuple(result.warnings.get(id, ())))
 
@@ -205,6 +219,7 @@ class DocumentWriting(ABC):
         text: str | None = None,
         *,
         metadata: Metadata | None = None,
+        vector: Vector | None = None,
         title: str | None = None,
         source: str | None = None,
         readers: Readers | None = None,
@@ -229,9 +244,11 @@ class DocumentWriting(ABC):
         document: dict[str, Any] = {name: v for name, v in named.items() if v is not None}
         document |= _adding.expiry_of(expires_at, ttl)
         document |= {} if if_version is None else {"if_version": if_version}
+        document |= {} if vector is None else {"vector": _embedding.encoded(vector)}
         document |= {"id": to_document_id(id), "allow_empty": allow_empty}
         body = {"documents": [document], "defer": defer, **_key(shard_key)}
-        return int(self._call("POST", "/documents/update", body)["documents"][0]["version"])
+        result = self._call("POST", "/documents/update", body, self.embedder)
+        return int(result["documents"][0]["version"])
 
     def _change(self, route: str, documents: Iterable[str | int], key: str, **body: object) -> int:
         ids = list(dict.fromkeys(map(to_document_id, documents)))

@@ -10,10 +10,11 @@ from contextlib import AbstractContextManager, nullcontext
 from ctypes import Structure, byref, c_char_p
 from typing import Any
 
-from . import _download, _library
+from . import _download, _embedding, _library
 from ._arrays import to_json
 from ._connection import Connection
 from ._library import Events, Why, check, lib
+from .embedder import Chosen
 from .errors import Error, NotFound
 from .results import Ingested, Progress
 
@@ -57,6 +58,7 @@ def ingest(
     defer: bool,
     labels: _library.Labels,
     encoding: str | None,
+    embedder: Chosen,
 ) -> Ingested:
     names = [os.fsencode(os.path.expanduser(path)) for path in paths]
     what = _library.Ingest(
@@ -71,7 +73,7 @@ def ingest(
         labels=labels,
         encoding=_library.text(encoding),
     )
-    result = run(connection, "shoal_ingest", collection, what, progress)
+    result = run(connection, "shoal_ingest", collection, what, progress, embedder)
     missing = [not_there(os.fsdecode(name)) for name in names if not os.path.lexists(name)]
     if missing and len(missing) == len(names) and result.removed == 0:
         raise NotFound("; ".join(missing))
@@ -86,9 +88,10 @@ def run(
     collection: str,
     what: _library.Ingest | _library.Add,
     progress: OnProgress,
+    embedder: Chosen,
 ) -> Ingested:
     sums = _library.Ingested()
-    told = follow(connection, function, collection, what, sums, progress)
+    told = follow(connection, function, collection, what, sums, progress, embedder)
     return Ingested(**{name: getattr(sums, name) for name, *_ in sums._fields_}, **told)
 
 
@@ -99,26 +102,27 @@ def follow(
     what: Structure,
     sums: Structure,
     progress: OnProgress,
+    embedder: Chosen,
 ) -> dict[str, Any]:
     """Calls a function of libshoal that stores documents, and takes its events in this thread.
     Returns what they have told, as members of :class:`Ingested`."""
 
-    def call(tell: Callable[[_Told], bool]) -> None:
+    def call(tell: Callable[[_Told | _embedding.Job], bool]) -> None:
         on_event = _library.OnIngest(lambda _, event: tell(_Told(event.contents)))
         why = Why()
-        with connection as handle:
+        with _embedding.writing(connection, embedder, tell) as handle:
             rest = what, on_event, None, byref(sums), why
             check(getattr(lib, function)(handle, collection.encode(), *rest), why)
 
     is_add = function == "shoal_add"
     level = 3 if function == "shoal_mirror" else 5  # of the user's call
-    events: Events[_Told] = Events(call)
+    events: Events[_Told | _embedding.Job] = Events(call)
     problems: dict[str, str] = {}
     unread: dict[str, list[str]] = {}
     ignored: list[str] = []
     try:
         with _bar(not callable(progress) and progress) as bar, _download.Progress() as download:
-            for event in events:
+            for event in _embedding.served(events):
                 if event.kind == FAILED:
                     problems[event.path] = event.text
                 elif event.note == WARNING:

@@ -256,6 +256,17 @@ class LastError(ctypes.Structure):
     _fields_ = [("cause", c_char_p), ("retry_after_s", c_uint32)]
 
 
+class Embedding(ctypes.Structure):
+    _fields_ = [("texts", POINTER(c_char_p)), ("len", c_size_t), ("is_query", c_bool)]
+
+
+OnEmbedding = ctypes.CFUNCTYPE(c_bool, c_void_p, POINTER(Embedding))
+
+
+class Embedder(ctypes.Structure):
+    _fields_ = [("name", c_char_p), ("dim", c_uint32), ("embed", OnEmbedding), ("arg", c_void_p)]
+
+
 OnAnswer = ctypes.CFUNCTYPE(c_bool, c_void_p, c_char_p)
 OnIngest = ctypes.CFUNCTYPE(c_bool, c_void_p, POINTER(IngestEvent))
 
@@ -270,6 +281,8 @@ SIGNATURES: dict[str, tuple[Any, list[Any]]] = {
     "shoal_open": (c_int, [c_char_p, POINTER(Options), POINTER(Handle), Why]),
     "shoal_share": (c_int, [Handle, c_uint32, POINTER(Handle), Why]),
     "shoal_acting_for": (c_int, [Handle, POINTER(User), POINTER(Handle), Why]),
+    "shoal_with_embedder": (c_int, [Handle, POINTER(Embedder), POINTER(Handle), Why]),
+    "shoal_embedding_rows": (c_void_p, [POINTER(Embedding), c_uint32]),
     "shoal_close": (None, [Handle]),
     "shoal_id_parse": (c_int, [c_char_p, POINTER(Id)]),
     "shoal_call": (c_int, [Handle, c_char_p, c_char_p, c_char_p, POINTER(c_void_p), Why]),
@@ -536,6 +549,12 @@ class Events(Iterator[T]):
     def result(self) -> Any:
         """Of the call, which has ended."""
         return wait(self._result)
+
+    def join(self) -> None:
+        """Waits for the end of the call, whatever its outcome, and drops its events."""
+        while self._next() is not None:
+            pass
+        self._told.put(None)
 
     def cancel(self) -> None:
         self._cancellation.set()

@@ -15,6 +15,7 @@ from . import _ingest, _library
 from ._arrays import to_json
 from ._connection import Connection
 from ._ingest import OnProgress
+from .embedder import Chosen
 from .errors import InvalidRequest, NotFound
 from .results import Mirrored
 
@@ -93,6 +94,7 @@ class DocumentMirror(ABC):
     """This method is one of a collection."""
 
     name: str
+    embedder: Chosen
 
     @abstractmethod
     def _connected(self) -> Connection: ...
@@ -152,5 +154,7 @@ class DocumentMirror(ABC):
             names = map(_library.text, (id, text, title, type))
             what.rows = ctypes.pointer(_library.Rows(lines, len(lines), *names))
         sums = _library.Mirrored()
-        told = _ingest.follow(self._connected(), "shoal_mirror", self.name, what, sums, progress)
+        told = _ingest.follow(
+            self._connected(), "shoal_mirror", self.name, what, sums, progress, self.embedder
+        )
         return Mirrored(sums.added, sums.replaced, sums.unchanged, sums.deleted, told["problems"])

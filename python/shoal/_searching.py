@@ -7,15 +7,19 @@ import warnings
 from abc import ABC, abstractmethod
 from collections import Counter
 from collections.abc import Mapping, Sequence
-from typing import Any, Literal
+from typing import TYPE_CHECKING, Any, Literal
 
-from . import _filters
-from ._answers import AnswerStream
+from . import _embedding, _filters
+from ._answers import AnswerStream, _question_of
 from ._blocks import to_point_ids
 from ._connection import Connection
 from ._documents import ShardKey, _key
 from ._verbs import Filter
+from .embedder import Chosen
 from .results import Answer, Context, Passages, has_every_shard
+
+if TYPE_CHECKING:
+    from ._arrays import Vector
 
 Question = str | Sequence[Mapping[str, str]]
 Recency = float | datetime.timedelta | Mapping[str, Any]
@@ -31,6 +35,7 @@ class DocumentSearch(ABC):
     """These methods are those of a collection."""
 
     name: str
+    embedder: Chosen
 
     @abstractmethod
     def _connected(self) -> Connection: ...
@@ -38,12 +43,20 @@ class DocumentSearch(ABC):
     @abstractmethod
     def _call(self, method: str, rest: str, body: object | None = None) -> Any: ...
 
+    def _query(
+        self, text: str, vector: Vector | None = None, weights: Mapping[str, float] | None = None
+    ) -> dict[str, Any]:
+        """The members that a search, a context or a question needs for this handle's embedder."""
+        is_embedded = isinstance(text, str) and (weights or {}).get("vectors") != 0
+        return _embedding.query_members(self.embedder, text if is_embedded else None, vector)
+
     def search(
         self,
         query: str,
         *,
         limit: int = 10,
         filter: Filter | None = None,
+        vector: Vector | None = None,
         rerank: bool | None = None,
         weights: Mapping[str, float] | None = None,
         rerank_depth: int | None = None,
@@ -57,6 +70,7 @@ class DocumentSearch(ABC):
         :param filter: fields of the metadata, as in ``{"author": "Ann", "year": {"$gte": 2020}}``,
             or conditions as in the HTTP API:
             ``{"must": [{"key": "metadata.author", "match": {"value": "Ann"}}]}``
+        :param vector: that of the query, in a collection with an embedder of your own.
         :param rerank: True always reranks, and False never; by default only in doubt.
         :param weights: factors for "vectors", "words", "name" and "reranker"; each is 1 by default.
         :param rerank_depth: has the model read so many passages whole, up to 64.
@@ -69,7 +83,7 @@ class DocumentSearch(ABC):
         body = _request(
             filter, weights, rerank_depth, recency, rerank=rerank, per_document=per_document
         )
-        body.update(text=query, **_key(shard_key))
+        body.update(text=query, **_key(shard_key), **self._query(query, vector, weights))
         found: list[dict[str, Any]] = []
         filter = body.get("filter")  # in its long form
         counts: Counter[tuple[str, str | None]] = Counter()
@@ -103,6 +117,7 @@ class DocumentSearch(ABC):
         max_tokens: int = 2000,
         limit: int | None = None,
         filter: Filter | None = None,
+        vector: Vector | None = None,
         rerank: bool | None = None,
         weights: Mapping[str, float] | None = None,
         rerank_depth: int | None = None,
@@ -120,6 +135,7 @@ class DocumentSearch(ABC):
         """
         body = _request(filter, weights, rerank_depth, recency, rerank=rerank, limit=limit)
         body.update(text=query, max_tokens=max_tokens, **_key(shard_key), **_shown(show_metadata))
+        body.update(self._query(query, vector, weights))
         result = self._call("POST", "/context" + _arguments(partial), body)
         if result.get("truncated"):
             warnings.warn(QUERY_CUT, stacklevel=2)
@@ -131,6 +147,7 @@ class DocumentSearch(ABC):
         *,
         limit: int | None = None,
         filter: Filter | None = None,
+        vector: Vector | None = None,
         shard_key: ShardKey | None = None,
         model: str | None = None,
         answer_text: AnswerText | None = None,
@@ -155,6 +172,7 @@ class DocumentSearch(ABC):
         request.update(asked, **_key(shard_key), **_shown(show_metadata))
         request.update({"instructions": instructions} if instructions else {})
         request.update({"answer_text": answer_text} if answer_text else {})
+        request.update(self._query(_question_of(request), vector, weights))
         return AnswerStream(lambda: (self._connected(), self.name), request, trace, partial)
 
     def ask(
@@ -163,6 +181,7 @@ class DocumentSearch(ABC):
         *,
         limit: int | None = None,
         filter: Filter | None = None,
+        vector: Vector | None = None,
         shard_key: ShardKey | None = None,
         model: str | None = None,
         answer_text: AnswerText | None = None,
@@ -186,7 +205,7 @@ class DocumentSearch(ABC):
             see the answer's ``annotations``. By default the collection decides, or it is "marked".
         :param effort: how much work it may take; "auto" if not given.
         :param trace: whether the answer's ``trace`` lists the steps that were taken.
-        :param weights: as for ``search``, and so are ``rerank_depth`` and ``recency``.
+        :param weights: as for ``search``, and so are ``vector``, ``rerank_depth`` and ``recency``.
         :param show_metadata: the fields of the metadata that a language model reads.
         :param partial: as for ``search``. An answer that lacks a shard is never verified.
         """
@@ -194,6 +213,7 @@ class DocumentSearch(ABC):
             question,
             limit=limit,
             filter=filter,
+            vector=vector,
             shard_key=shard_key,
             model=model,
             answer_text=answer_text,

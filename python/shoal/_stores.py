@@ -74,7 +74,7 @@ def write(
     for document, original in zip(documents, originals):
         document.original.update(original)
     options = _adding.Options(allow_empty=True)  # Frameworks have documents without content.
-    _adding.add(collection._connected(), collection.name, documents, options)
+    _adding.add(collection, documents, options)
     return [document.id for document in documents]
 
 

@@ -18,7 +18,7 @@ import itertools
 from collections.abc import AsyncIterator, Coroutine, Iterator
 from typing import TYPE_CHECKING, Any, Callable, NoReturn, TypeVar
 
-from . import database, folder
+from . import _embedding, database, errors, folder
 from ._answers import AnswerStream
 from ._awaiting import on_loop, on_worker, until_ready
 from ._verbs import PAGE
@@ -67,6 +67,17 @@ def _immediate(
     return run
 
 
+def _streaming(
+    method: Callable[Concatenate[Any, P], AnswerStream],
+) -> Callable[Concatenate[AsyncCollection, P], AsyncAnswerStream]:
+    def run(self: AsyncCollection, /, *args: P.args, **more: P.kwargs) -> AsyncAnswerStream:
+        waits = _embedding.has_function(self.embedder)
+        return AsyncAnswerStream(lambda: method(self._of, *args, **more), waits)
+
+    functools.update_wrapper(run, method)
+    return run
+
+
 def _streamed(
     method: Callable[Concatenate[Any, P], Answer],
 ) -> Callable[Concatenate[AsyncCollection, P], Coroutine[Any, Any, Answer]]:
@@ -103,43 +114,57 @@ class AsyncAnswerStream(AsyncIterator[str]):
     a task that waits for it.
     """
 
-    def __init__(self, of: AnswerStream) -> None:
-        self._of = of
+    def __init__(self, begin: Callable[[], AnswerStream], waits: bool) -> None:
+        """If ``begin`` waits, as for the user's embedder, it runs on a worker at the first read."""
+        self._begin = begin
+        self._of = None if waits else begin()
+        self._beginning = asyncio.Lock()
+        self._is_closed = False
 
-    async def _take_until(self, is_there: Callable[[], bool]) -> None:
+    async def _begun(self) -> AnswerStream:
+        async with self._beginning:
+            if self._of is None and not self._is_closed:
+                self._of = await on_worker(self._begin)
+        if self._of is None:
+            raise errors.of(errors.CANCELED, "the answer was closed")
+        if self._is_closed:
+            self._of.close()
+        return self._of
+
+    async def _take_until(self, is_there: Callable[[AnswerStream], bool]) -> AnswerStream:
         try:
-            while not is_there():
-                await until_ready(self._of._events)
-                self._of._take()
+            stream = await self._begun()
+            while not is_there(stream):
+                await until_ready(stream._events)
+                stream._take()
+            return stream
         except asyncio.CancelledError:
             self.close()
             raise
 
     async def __anext__(self) -> str:
-        await self._take_until(self._of._has_piece)
-        text = next(self._of, None)
+        text = next(await self._take_until(AnswerStream._has_piece), None)
         if text is None:
             raise StopAsyncIteration
         return text
 
     async def sources(self) -> Passages:
         """The three best hits. It waits only for the search, and takes none of the pieces."""
-        await self._take_until(self._of._has_hits)
-        return self._of.sources
+        return (await self._take_until(AnswerStream._has_hits)).sources
 
     async def passages(self) -> Passages:
         """All that the search has found; a capable model may find more for the ``answer``."""
-        await self._take_until(self._of._has_hits)
-        return self._of.passages
+        return (await self._take_until(AnswerStream._has_hits)).passages
 
     async def answer(self) -> Answer:
         """The whole, with its citations."""
-        await self._take_until(lambda: self._of._has_ended)
-        return self._of.answer
+        return (await self._take_until(lambda stream: stream._has_ended)).answer
 
     def close(self) -> None:
         """Ends the answer."""
-        self._of.close()
+        self._is_closed = True
+        if self._of is not None:
+            self._of.close()
 
     async def aclose(self) -> None:
         """As ``close``, for ``contextlib.aclosing`` and web frameworks."""
@@ -158,6 +183,7 @@ class AsyncCollection:
     def __init__(self, of: Collection) -> None:
         self._of = of
         self.name = of.name
+        self.embedder = of.embedder
 
     def __repr__(self) -> str:
         return f"<{type(self).__name__} {self.name}>"
@@ -192,7 +218,7 @@ class AsyncCollection:
     embedder_status = _awaited(Collection.embedder_status)
     set_readers = _awaited(Collection.set_readers)
     points = _immediate(Collection.points, _in_pages)
-    stream = _immediate(Collection.stream, AsyncAnswerStream)
+    stream = _streaming(Collection.stream)
     ask = _streamed(Collection.ask)
 
 
@@ -219,6 +245,7 @@ class AsyncDatabase(AsyncCollection):
         return self._of.url
 
     acting_for = _immediate(Database.acting_for, _database)
+    collection = _immediate(Database.collection, AsyncCollection)
     collections = _awaited(Database.collections)
     create = _converted(Database.create, AsyncCollection)
     drop = _awaited(Database.drop)

@@ -8,7 +8,7 @@ from ctypes import c_void_p
 from typing import Any, Self
 from urllib.parse import quote
 
-from . import _filters
+from . import _embedding, _filters
 from ._acting import ActingConnection
 from ._address import url_of
 from ._answers import _explained
@@ -22,6 +22,7 @@ from ._reading import DocumentReading
 from ._rollouts import EmbedderChanges, Rollouts
 from ._searching import DocumentSearch
 from ._temporary import TEMPORARY
+from .embedder import AnyEmbedder, Chosen
 from .errors import InvalidRequest, NotFound
 from .results import Snapshot, Snapshots
 
@@ -35,9 +36,11 @@ class Collection(
 ):
     """A collection of documents, or of vectors. It is made when something is stored in it."""
 
-    def __init__(self, connection: Connection, name: str) -> None:
+    def __init__(self, connection: Connection, name: str, embedder: Chosen = None) -> None:
         self._connection = connection
         self.name = name
+        #: What this handle embeds with. None: what the collection has, or the server's default.
+        self.embedder = embedder
 
     def __repr__(self) -> str:
         return f"<{type(self).__name__} {self.name}>"
@@ -46,7 +49,10 @@ class Collection(
         """The connection for the next request. A folder first looks for changes."""
         return self._connection
 
-    def _call(self, method: str, rest: str, body: object | None = None) -> Any:
+    def _call(
+        self, method: str, rest: str, body: object | None = None, embedder: Chosen = None
+    ) -> Any:
+        """A request below the collection's path. One that stores texts names the embedder."""
         connection = self._connected()
         root = "" if rest == "" or rest.startswith("/points") else "/v1"  # "": Qdrant's API
         path = f"{root}/collections/{quote(self.name, safe='')}{rest}"
@@ -55,7 +61,7 @@ class Collection(
             filter = _filters.for_documents(filter) if root else _filters.for_points(filter)
             body = {**body, "filter": filter}
         with _explained(connection, self.name):
-            return connection.call(method, path, body)
+            return _embedding.call(connection, embedder, method, path, body)
 
     def _read[T](self, kind: Hashable, call: Callable[[c_void_p], T]) -> T:
         """Runs a read of points, as ``Connection.read`` does."""
@@ -88,8 +94,8 @@ class Database(Collection, Rollouts, TenantErasure):
     Its own methods for documents and points are those of the collection ``documents``.
     """
 
-    def __init__(self, connection: Connection, url: str) -> None:
-        super().__init__(connection, DEFAULT_COLLECTION)
+    def __init__(self, connection: Connection, url: str, embedder: Chosen = None) -> None:
+        super().__init__(connection, DEFAULT_COLLECTION, embedder)
         self.url = url
 
     def __repr__(self) -> str:
@@ -100,7 +106,12 @@ class Database(Collection, Rollouts, TenantErasure):
         return iter(self.collections())
 
     def __getitem__(self, name: str) -> Collection:
-        return Collection(self._connection, name)
+        return self.collection(name)
+
+    def collection(self, name: str, *, embedder: AnyEmbedder | None = None) -> Collection:
+        """As ``db[name]``, but with another ``embedder`` than the database's. It sends nothing."""
+        chosen = self.embedder if embedder is None else _embedding.chosen(embedder, self.url)
+        return Collection(self._connection, name, chosen)
 
     def acting_for(
         self, *, tenant: str = _ALL_TENANTS, user: str | None = None, groups: Iterable[str] = ()
@@ -119,7 +130,8 @@ class Database(Collection, Rollouts, TenantErasure):
         if tenant is None:
             raise InvalidRequest("tenant is None; to reach all tenants, leave the argument out")
         named = None if tenant is _ALL_TENANTS else tenant
-        return Database(ActingConnection(self._connection, named, user, groups), self.url)
+        acting = ActingConnection(self._connection, named, user, groups)
+        return Database(acting, self.url, self.embedder)
 
     def collections(self) -> list[str]:
         """The names of all collections."""
@@ -134,7 +146,7 @@ class Database(Collection, Rollouts, TenantErasure):
         distance: str = "Cosine",
         shards: int = 1,
         settings: Mapping[str, Any] | None = None,
-        embedder: str | None = None,
+        embedder: AnyEmbedder | None = None,
         local_only: bool = False,
         chunk_words: int | None = None,
     ) -> Collection:
@@ -142,24 +154,30 @@ class Database(Collection, Rollouts, TenantErasure):
 
         :param distance: ``Cosine``, ``Dot``, ``Euclid`` or ``Manhattan``.
         :param settings: more of them, as in the HTTP API: ``{"hnsw_config": {"m": 32}}``
-        :param embedder: the model that makes the vectors of its documents, if not the default.
+        :param embedder: what makes the vectors of its documents, as for :func:`open`.
         :param local_only: none of its texts, and no question to it, ever goes to a provider.
         :param chunk_words: the size of its documents' passages, from 16 to 4,096; by default 150.
         """
         body: dict[str, Any] = {"shard_number": shards, **(settings or {})}
-        if embedder is not None:
-            body["embedder"] = embedder
+        made = self.collection(name, embedder=body.pop("embedder", embedder))
+        is_named = embedder is not None or "embedder" in (settings or {})
+        if dim is not None and is_named and not isinstance(made.embedder, str):
+            raise InvalidRequest("dim is for points; write embedder=shoal.Embedder(.., dim=..)")
+        if isinstance(made.embedder, str) and (dim is None or is_named):
+            # The handle goes on following the collection, which may change its model.
+            body["embedder"], made.embedder = made.embedder, None
         if local_only:
             body["local_only"] = True
         if chunk_words is not None:
             body["chunk_words"] = chunk_words
         if dim is None:
-            self._connection.call("PUT", f"/v1/collections/{quote(name, safe='')}", body)
+            path = f"/v1/collections/{quote(name, safe='')}"
+            _embedding.call(self._connection, made.embedder, "PUT", path, body)
         else:
             _create(
                 self._connection, name, {"vectors": {"size": dim, "distance": distance}, **body}
             )
-        return self[name]
+        return made
 
     def drop(self, name: str) -> None:
         """Removes a collection with all that is in it."""
@@ -218,6 +236,7 @@ class Database(Collection, Rollouts, TenantErasure):
 def open(
     where: str | os.PathLike[str] = _NOWHERE,
     *,
+    embedder: AnyEmbedder | None = None,
     timeout: float = 60,
     api_key: str | None = None,
     providers: str | Sequence[str] | None = None,
@@ -231,6 +250,10 @@ def open(
         process uses; or a server: ``"http://HOST:PORT"``, or ``"shoal://HOST:PORT"`` of its
         ``--nng`` address, which is faster. A process may open its directory any number of times.
         Without it the database is temporary: it is new, and is deleted when it is closed.
+    :param embedder: what makes the vectors of documents and queries: a function from a list of
+        texts to vectors, an :class:`Embedder`, LangChain's ``Embeddings``, or the name of a model.
+        With False, documents are found by their words alone. A new collection records it, and one
+        that has another refuses it. By default each has its own, and a new one the default model.
     :param timeout: seconds until a request fails.
     :param api_key: of a server.
     :param providers: servers with OpenAI's API whose models a directory may use, each as
@@ -243,4 +266,6 @@ def open(
     if where is None:  # as from a variable of the environment that is not set
         raise InvalidRequest("where is None; for a temporary database, leave the argument out")
     url = url_of(TEMPORARY if where is _NOWHERE else where)
-    return Database(connect(url, timeout, api_key, providers, local_models, model, shared), url)
+    chosen = _embedding.chosen(embedder, url)
+    connection = connect(url, timeout, api_key, providers, local_models, model, shared)
+    return Database(connection, url, chosen)

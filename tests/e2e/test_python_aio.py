@@ -16,7 +16,7 @@ CHAT = "chat/completions"
 FACT = "The ladder is kept behind the green shed."
 QUESTION = "Where is the ladder kept?"
 #: These send no request themselves, or are read by `async for`.
-NOT_AWAITED = {"stream", "points", "acting_for"}
+NOT_AWAITED = {"stream", "points", "acting_for", "collection"}
 WAYS = ["http", "nng", "directory"]
 
 
