@@ -10,7 +10,7 @@ from ctypes import c_float, c_void_p, pointer
 from typing import TYPE_CHECKING, Any
 from urllib.parse import quote
 
-from . import _blocks, _filters
+from . import _blocks
 from ._answers import _explained
 from ._arrays import Matrix, batches, from_frame, pack_vector, to_json
 from ._blocks import ID_BYTES, listed, pack_ids, unpack_ids
@@ -165,7 +165,7 @@ class PointMethods(Verbs):
         with_vector: bool = False,
     ) -> Iterator[Point]:
         """All points, or those that match, in the order of their ids."""
-        page = Page(None, PAGE, to_json(_filters.for_points(filter)) if filter else None)
+        page = Page(None, PAGE, to_json(filter) if filter else None)
         while True:
             points, offset = self._read(
                 ("points", not filter),
@@ -208,7 +208,7 @@ def _search(
     search.limit, search.ef, search.exact = min(limit, 2**32 - 1), ef, exact
     search.with_payload, search.with_vector = with_payload, with_vector
     if filter:
-        search.filter = to_json(_filters.for_points(filter))
+        search.filter = to_json(filter)
     if using is not None:
         search.vector_name = using.encode()
     if score_threshold is not None:

@@ -9,7 +9,7 @@ from collections import Counter
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Literal
 
-from . import _embedding, _filters
+from . import _embedding
 from ._answers import AnswerStream, _question_of
 from ._blocks import to_point_ids
 from ._connection import Connection
@@ -85,7 +85,6 @@ class DocumentSearch(ABC):
         )
         body.update(text=query, **_key(shard_key), **self._query(query, vector, weights))
         found: list[dict[str, Any]] = []
-        filter = body.get("filter")  # in its long form
         counts: Counter[tuple[str, str | None]] = Counter()
         is_complete = True
         while True:
@@ -103,7 +102,7 @@ class DocumentSearch(ABC):
                 break
             seen = {"has_id": to_point_ids(p["id"] for p in found)}
             full = [_of_document(*d) for d, n in counts.items() if n >= (per_document or limit)]
-            body["filter"] = {"must": [filter] if filter else [], "must_not": [seen, *full]}
+            body["filter"] = {"$and": [filter or {}, {"must_not": [seen, *full]}]}
         if len(found) > PASSAGES_MAX:
             found.sort(key=lambda p: -p["relevance"])
         passages = Passages.of({**p, "number": n} for n, p in enumerate(found, 1))
@@ -237,7 +236,6 @@ def _request(
     **given: Any,
 ) -> dict[str, Any]:
     """Returns the members of a search or a question that are set."""
-    filter = _filters.for_documents(filter)
     given.update(filter=filter or None, weights=dict(weights or {}) or None, rerank_depth=depth)
     if recency is not None:
         members = dict(recency) if isinstance(recency, Mapping) else {"half_life": recency}

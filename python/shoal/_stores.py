@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from .database import Collection
 
 #: The first chunk of a document has its original.
-FIRST_CHUNK = {"key": "chunk", "match": {"value": 0}}
+FIRST_CHUNK = {"must": [{"key": "chunk", "match": {"value": 0}}]}
 #: Of long metadata a passage has a part, in which this names the point with the whole.
 REST_IN = "_rest_in"
 #: Documents of one request; each comes with all its text.
@@ -78,9 +78,11 @@ def write(
     return [document.id for document in documents]
 
 
-def remove(collection: Collection, ids: Iterable[str]) -> None:
+def remove(
+    collection: Collection, ids: Iterable[str] = (), filter: Filter | None = None, all: bool = False
+) -> None:
     with suppress(NotFound):
-        collection.remove(*ids)
+        collection.remove(*ids, filter=filter, all=all)
 
 
 def search(
@@ -174,8 +176,9 @@ def _stored(id: str, text: str, payload: Mapping[str, Any], is_whole: bool) -> S
 def _first_chunks(
     collection: Collection, filter: Filter | None, with_payload: object
 ) -> Iterator[Mapping[str, Any]]:
+    """A short filter must name the fields with ``metadata.``, since this is a route of points."""
     conditions = [FIRST_CHUNK, *([filter] if filter else [])]
-    body = {"limit": PAGE, "with_payload": with_payload, "filter": {"must": conditions}}
+    body = {"limit": PAGE, "with_payload": with_payload, "filter": {"$and": conditions}}
     while True:
         try:
             page = collection._call("POST", "/points/scroll", body)

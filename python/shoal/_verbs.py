@@ -3,13 +3,14 @@ in one of vectors. Where both could be meant, the caller has to say which."""
 
 from __future__ import annotations
 
+import re
 import uuid
 from collections.abc import Callable, Hashable, Iterable, Mapping
 from ctypes import c_void_p
 from typing import Any, Literal
 from weakref import WeakKeyDictionary
 
-from . import _blocks, _filters
+from . import _blocks
 from ._arrays import to_document_id
 from ._blocks import ID_BYTES, listed, pack_ids, pack_possible_ids, to_point_ids
 from ._connection import Connection
@@ -28,10 +29,18 @@ POINTS_MAX = 10_000
 #: The payload index of these words is in every collection that has had a document.
 PATH_WORDS = "path_words"
 SAY_WHICH = 'say which are meant: of="documents" or of="points"'
+PLAIN_NAME = re.compile(r"[A-Za-z0-9_-]+(\[\d*\])*")
 
 KNOWN_MAX = 1024
 #: Whether a collection was for documents when it was last asked: by the connection and its name.
 _known: WeakKeyDictionary[Connection, dict[str, bool]] = WeakKeyDictionary()
+
+
+def metadata_key(field: str) -> str:
+    """The path of a field of the metadata. Dots lead into objects."""
+    if '"' not in field:  # Otherwise it is a path already.
+        field = ".".join(n if PLAIN_NAME.fullmatch(n) else f'"{n}"' for n in field.split("."))
+    return f"metadata.{field}"
 
 
 def _checked(of: Kind | None) -> Kind | None:
@@ -101,7 +110,7 @@ class Verbs(DocumentWriting):
         """
         if [ids is not None, filter is not None, bool(all)].count(True) != 1:
             raise InvalidRequest("give one of ids, a filter and all=True")
-        if filter is not None and _filters.always_holds(_filters.for_points(filter)):
+        if filter is not None and not filter:
             raise InvalidRequest("the filter matches everything; that takes delete(all=True)")
         given = [] if ids is None else listed(ids)
         of = _checked(of) or (self._kind() if ids is None else self._kind_of(given))
@@ -112,7 +121,8 @@ class Verbs(DocumentWriting):
         if if_version is not None:
             raise InvalidRequest("if_version is for documents, and these are points")
         chosen: Iterable[dict[str, Any]] = (
-            [{"filter": filter or {}}]
+            # Qdrant's own form may match everything, but within the short form that is refused.
+            [{"filter": {} if filter is None else {"$and": [filter]}}]
             if ids is None
             else ({"points": part} for part in _parts(to_point_ids(given), POINTS_MAX))
         )
@@ -152,7 +162,7 @@ class Verbs(DocumentWriting):
         if limit is not None and limit < 1:
             raise InvalidRequest("limit must be at least 1")
         if order_by is not None and order_by.startswith("metadata."):
-            order_by = _filters.metadata_key(order_by.removeprefix("metadata."))
+            order_by = metadata_key(order_by.removeprefix("metadata."))
         asked = {"filter": filter, "order_by": order_by, "descending": descending}
         body = {name: value for name, value in asked.items() if value} | _key(shard_key)
         return self._list(body, with_text, limit, offset)

@@ -8,7 +8,7 @@ from ctypes import c_void_p
 from typing import Any, Self
 from urllib.parse import quote
 
-from . import _embedding, _filters
+from . import _embedding
 from ._acting import ActingConnection
 from ._address import url_of
 from ._answers import _explained
@@ -56,10 +56,6 @@ class Collection(
         connection = self._connected()
         root = "" if rest == "" or rest.startswith("/points") else "/v1"  # "": Qdrant's API
         path = f"{root}/collections/{quote(self.name, safe='')}{rest}"
-        filter = body.get("filter") if isinstance(body, dict) else None
-        if isinstance(body, dict) and filter:
-            filter = _filters.for_documents(filter) if root else _filters.for_points(filter)
-            body = {**body, "filter": filter}
         with _explained(connection, self.name):
             return _embedding.call(connection, embedder, method, path, body)
 

@@ -25,8 +25,10 @@ from haystack.document_stores.types import DuplicatePolicy
 from haystack.errors import FilterError
 from haystack.utils.filters import document_matches_filter
 
-from . import _filters, _stores
+from . import _store_filters as _filters
+from . import _stores
 from ._arrays import to_plain
+from ._verbs import metadata_key
 from .database import Collection, open
 from .errors import InvalidRequest
 from .results import Passage
@@ -51,12 +53,12 @@ def _condition(collection: Collection, given: dict[str, Any]) -> dict[str, Any]:
         if name not in given:
             raise InvalidFilter(f"{name!r} is missing in {given}")
     if "field" in given:
-        return {"must": [_comparison(collection, given)]}
+        return _comparison(collection, given)
     if given["operator"] not in ("AND", "OR", "NOT"):
         raise InvalidFilter(f"filters cannot combine by {given['operator']!r}")
     inner = [_condition(collection, condition) for condition in given["conditions"]]
-    combined = _filters.any_of(inner) if given["operator"] == "OR" else {"must": inner}
-    return {"must_not": [combined]} if given["operator"] == "NOT" else combined
+    combined = {"$or" if given["operator"] == "OR" else "$and": inner}
+    return {"$nor": [combined]} if given["operator"] == "NOT" else combined
 
 
 def _comparison(collection: Collection, given: dict[str, Any]) -> dict[str, Any]:
@@ -69,10 +71,12 @@ def _comparison(collection: Collection, given: dict[str, Any]) -> dict[str, Any]
     is_date = isinstance(plain, str) and DATE.match(plain)
     if operator in _filters.RANGES and not (is_date or type(plain) in (int, float, type(None))):
         raise InvalidFilter(f"{operator!r} needs a number or a date in ISO form, not {value!r}")
-    if field == "id":
-        return _filters.compare(collection, "document", operator, value)
+    if field == "id" and operator not in _filters.RANGES:
+        values = plain if operator in ("in", "not in") else [plain]
+        found = _stores.with_ids(id for id in values if isinstance(id, str))
+        return found if operator in ("==", "in") else {"$nor": [found]}
     if field.startswith("meta.") or field.partition(".")[0] not in FIELDS:
-        key = _filters.metadata_key(field.removeprefix("meta."))
+        key = metadata_key(field.removeprefix("meta."))
         return _filters.compare(collection, key, operator, value)
     return _filters.where(collection, lambda d: document_matches_filter(given, _document(d)))
 

@@ -20,15 +20,12 @@ from langchain_core.documents import Document
 from langchain_core.embeddings import Embeddings
 from langchain_core.vectorstores import VectorStore
 
-from . import _filters, _stores
+from . import _stores
+from ._store_filters import with_wholes
 from ._verbs import Filter
 from .database import Collection, open
 from .errors import InvalidRequest
 from .results import Passage
-
-
-def _filter(collection: Collection, given: Filter | None) -> Filter | None:
-    return _filters.expand(collection, given, _filters.metadata_key)
 
 
 def _cosine(a: Sequence[float], b: Sequence[float]) -> float:
@@ -91,15 +88,16 @@ class ShoalVectorStore(VectorStore):
             )
         if all and (ids is not None or filter is not None):
             raise InvalidRequest("all=True goes without ids and a filter")
-        bound = dict(_filter(self.collection, filter) or {})
-        if ids is None and not all and _filters.always_holds(bound):
+        if ids is None and not all and not filter:
             raise InvalidRequest("give ids or a filter with a condition, or else all=True")
         if isinstance(ids, str):
             ids = [ids]
-        if ids is None or filter:
+        if filter:
             bounds = [] if ids is None else [_stores.with_ids(ids)]
-            ids = _stores.ids_of(self.collection, {"must": [*bounds, bound]})
-        _stores.remove(self.collection, ids)
+            bound = with_wholes(self.collection, filter)
+            _stores.remove(self.collection, filter={"$and": [*bounds, bound]})
+        else:
+            _stores.remove(self.collection, ids or (), all=all)
         return True
 
     def get_by_ids(self, ids: Sequence[str], /) -> list[Document]:
@@ -153,7 +151,7 @@ class ShoalVectorStore(VectorStore):
         return self._documents(chosen[:k])
 
     def _search(self, query: str, k: int, filter: Filter | None) -> Sequence[Passage]:
-        return _stores.search(self.collection, query, k, _filter(self.collection, filter))
+        return _stores.search(self.collection, query, k, with_wholes(self.collection, filter))
 
     def _documents(self, passages: Sequence[Passage]) -> list[Document]:
         documents = []

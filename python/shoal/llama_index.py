@@ -36,15 +36,17 @@ from llama_index.core.vector_stores.types import (
 )
 from pydantic import PrivateAttr
 
-from . import _filters, _stores
+from . import _store_filters as _filters
+from . import _stores
 from ._arrays import to_plain
+from ._verbs import metadata_key
 from .database import Collection
 from .errors import InvalidRequest
 from .results import Passage
 
 #: The id of a node's document is stored in the metadata, where filters reach it from each passage.
 SOURCE = "ref_doc_id"
-SOURCE_KEY = _filters.metadata_key(SOURCE)
+SOURCE_KEY = metadata_key(SOURCE)
 #: The documents that this store has written.
 NODES = _stores.having("original.llama_index", SOURCE_KEY)
 #: What is kept of a node beside its id, text and metadata.
@@ -72,21 +74,21 @@ def _filter(collection: Collection, filters: MetadataFilters | None) -> dict[str
         for f in filters.filters
     ]
     if filters.condition == FilterCondition.OR:
-        return _filters.any_of(inner)
-    return {"must_not" if filters.condition == FilterCondition.NOT else "must": inner}
+        return {"$or": inner}
+    return {"$nor" if filters.condition == FilterCondition.NOT else "$and": inner}
 
 
 def _comparison(collection: Collection, given: MetadataFilter) -> dict[str, Any]:
-    key, operator, value = _filters.metadata_key(given.key), given.operator.value, given.value
+    key, operator, value = metadata_key(given.key), given.operator.value, given.value
     if operator == "is_empty":
         return _filters.compare(collection, key, "in", [None, ""])
     if operator == "contains":
         return _filters.contains(key, value)
     if operator in ("any", "all"):
         each = [_filters.contains(key, v) for v in (value if isinstance(value, list) else [value])]
-        return _filters.any_of(each) if operator == "any" else {"must": each}
+        return {"$or" if operator == "any" else "$and": each}
     if operator == "text_match":
-        return {"key": key, "match": {"substring": value}}
+        return {"must": [{"key": key, "match": {"substring": value}}]}
     if operator == "text_match_insensitive":
         wanted = str(value).lower()
         return _filters.where_value(
@@ -95,12 +97,24 @@ def _comparison(collection: Collection, given: MetadataFilter) -> dict[str, Any]
     return _filters.compare(collection, key, "not in" if operator == "nin" else operator, value)
 
 
+def _outcome(filter: Mapping[str, Any]) -> bool | None:
+    """What a result of ``_filter`` comes to by its form. None: it depends on the node."""
+    for group, parts in filter.items():
+        if group not in _filters.GROUPS:  # An empty list decides by itself, too.
+            return True if parts == {"$nin": []} else False if parts == {"$in": []} else None
+        outcomes, decisive = list(map(_outcome, parts)), group != "$and"
+        if decisive in outcomes:
+            return group == "$or"
+        return None if None in outcomes else group != "$or"
+    return True
+
+
 def _bounds(
     collection: Collection, node_ids: Sequence[str] | None, filters: MetadataFilters | None
 ) -> dict[str, Any]:
     """A filter for the nodes that have one of the ids, and match."""
     ids = [] if node_ids is None else [_stores.with_ids(node_ids)]
-    return {"must": [*ids, _filter(collection, filters)]}
+    return {"$and": [*ids, _filter(collection, filters)]}
 
 
 def _original(node: BaseNode) -> dict[str, Any]:
@@ -171,7 +185,7 @@ class ShoalVectorStore(BasePydanticVectorStore):
 
     def delete(self, ref_doc_id: str, **more: Any) -> None:
         """Removes the nodes of a document."""
-        self._remove({"must": [_filters.compare(self._collection, SOURCE_KEY, "==", ref_doc_id)]})
+        self._remove({SOURCE_KEY: ref_doc_id})
 
     def delete_nodes(
         self,
@@ -183,9 +197,9 @@ class ShoalVectorStore(BasePydanticVectorStore):
         if node_ids is None and filters is None:
             return
         bounds = _bounds(self._collection, node_ids, filters)
-        if _filters.always_holds(bounds):
+        if _outcome(bounds):  # The server would take NODES for its condition.
             raise InvalidRequest("the filters match everything; that takes clear()")
-        self._remove(bounds if node_ids is not None else {"must": [NODES, bounds]})
+        self._remove(bounds if node_ids is not None else {"$and": [NODES, bounds]})
 
     def clear(self) -> None:
         """Removes all nodes. The other documents of the collection stay."""
@@ -199,7 +213,7 @@ class ShoalVectorStore(BasePydanticVectorStore):
         # The retriever of an index always gives an empty list of node_ids, and means all.
         bounds = _bounds(self._collection, query.node_ids or None, query.filters)
         if query.doc_ids is not None:
-            bounds["must"] += [_filters.compare(self._collection, SOURCE_KEY, "in", query.doc_ids)]
+            bounds["$and"] += [{SOURCE_KEY: {"$in": query.doc_ids}}]
         text = query.query_str or ""
         found = _stores.search(self._collection, text, query.similarity_top_k, bounds)
         nodes = _nodes(self._collection, found)

@@ -121,7 +121,7 @@ def test_langchain_filters_takes_many_and_spreads(collection):
     assert store.delete(["0", "1", "2"], filter=ends) and len(collection.documents()) == 149
     assert store.delete([]) and len(collection.documents()) == 149
     for nothing in {}, {"filter": {}}, {"filter": {"$and": []}}:
-        with pytest.raises(shoal.InvalidRequest, match="all=True"):
+        with pytest.raises(shoal.InvalidRequest, match="all=True|takes `all`"):
             store.delete(**nothing)
     assert store.delete(all=True) and not collection.documents()
     store.add_texts(["The harbour opens at six."] * 3 + ["Ships need a pilot in the harbour."])
