@@ -9,7 +9,7 @@
 # The core (cmake/core) shares the object libraries below. It takes the files with "no_" in their
 # names in the place of `rag_ingest`, `rag_embedded` and `rag_cli`.
 
-file(GLOB rag_ingest CONFIGURE_DEPENDS ingest/*.c)
+file(GLOB rag_ingest CONFIGURE_DEPENDS ingest/*.c eval/*.c)
 file(GLOB rag_embedded embedded_answers.c embedded_check.c embedded_models.c)
 file(GLOB_RECURSE rag_cli CONFIGURE_DEPENDS
     cli/answers/*.c cli/display/*.c cli/documents/*.c cli/folders/*.c cli/models/*.c cli/module.c)

@@ -1,4 +1,5 @@
-/* Stands in the core build for ingest/. */
+/* Stands in the core build for ingest/ and eval/. */
+#include "client/eval/call.h"
 #include "client/handle.h"
 
 int shoal_ingest(struct shoal *db, const char *collection, const struct shoal_ingest *what,
@@ -30,4 +31,11 @@ int shoal_mirror(struct shoal *db, const char *collection, const struct shoal_mi
         *out = (struct shoal_mirrored){ 0 };
     }
     return shoal_ingest(db, collection, NULL, event, arg, NULL, why);
+}
+
+int shoal_eval(const struct shoal_eval *what, char **json, char **text, char *why)
+{
+    (void)what;
+    *json = *text = NULL;
+    return shoal_ingest(NULL, NULL, NULL, NULL, NULL, NULL, why);
 }

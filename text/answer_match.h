@@ -1,6 +1,6 @@
 /* Answer match: whether an answer is one of those that are accepted, judged by a rule and without a
  * model. Case, accents, punctuation, separators of thousands and citations such as "[1]" do not
- * count. docs/reference/commands.md describes the rules.
+ * count. docs/evaluation.md describes the rules.
  *
  * Threads: any. */
 #ifndef SHOAL_TEXT_ANSWER_MATCH_H

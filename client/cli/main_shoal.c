@@ -84,7 +84,8 @@ static int run_on_url(struct cli *cli, const struct cli_command *command)
     const struct shoal_options settings = { .timeout_ms = cli->timeout_ms,
                                             .api_key = cli_api_key(cli->options) };
     char why[SHOAL_WHY_MAX];
-    if (config_is_set(cli->options, "model") && strncmp(url, "file:", strlen("file:")) != 0) {
+    if (config_is_set(cli->options, "model") && strncmp(url, "file:", strlen("file:")) != 0 &&
+        strcmp(command->name, "eval") != 0) {
         return cli_fail("a server has its own models: give --model to shoald");
     }
     if (!begins_database(cli, command) && !has_database(url)) {

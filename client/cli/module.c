@@ -35,7 +35,7 @@ static const char summary[] =
     "  config                    shows and changes your model, provider and threads\n"
     "  folders, forget           list and erase the indexes of your folders\n"
     "  model, provider           manage models, and test a model provider\n"
-    "  eval, examples            evaluate answers, and export training data\n"
+    "  eval, examples            measure and compare; export training data\n"
     "\n"
     "Work with a server:\n"
     "  status, cluster           show its status, and move its shards\n"

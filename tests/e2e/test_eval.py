@@ -105,9 +105,9 @@ def test_the_first_sentence_and_the_passages_are_judged_by_themselves(server):
     report = json.loads(evaluate(server, lines, "--json").stdout)["all"]
     assert report["right"]["count"] == 3 and report["first_sentence_right"]["count"] == 2
     assert report["recall"] == 0.75
-    assert report["ndcg"] == pytest.approx((1 / 2 + 1 / 1.63093) / 2)
+    assert report["ndcg"] == pytest.approx((1 / 1.58496 + 1 / 1.63093) / 2, abs=1e-5)
     table = " ".join(evaluate(server, lines).stdout.split())
-    assert "RECALL all 0.67 of 3 0.67 of 3 0.50 of 2 0.56 of 2 0.75 of 2" in table
+    assert "RECALL all 0.67 of 3 0.67 of 3 0.50 of 2 0.62 of 2 0.75 of 2" in table
 
 
 def test_the_first_three_hits_are_judged_beside_the_answer(server):

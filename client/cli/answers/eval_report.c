@@ -1,167 +1,17 @@
-/* The result of `shoal eval`: figures by set and in all, and then the failures. */
+/* The answers of one side on a terminal: figures by set and in all, and then the failures. */
 #include "base/mem.h"
 #include "base/order.h"
 #include "client/cli/answers/eval.h"
 #include "client/cli/core/table.h"
+#include "client/eval/answer_figures.h"
 
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 
-struct eval_share {
-    size_t count;
-    size_t of;
-};
-
-struct eval_figures {
-    struct eval_share right;          /* of the questions with an answer */
-    struct eval_share wrong;          /* of all questions */
-    struct eval_share verified_right; /* of the verified answers */
-    struct eval_share refused;        /* of the questions without an answer */
-    double first_words_s;             /* the median */
-    struct eval_share begins_right;   /* of the questions with an answer */
-    struct eval_share written;        /* of the questions with an answer */
-    struct eval_share written_right;  /* first sentences, of the written answers */
-    struct eval_share hits_right;     /* of the questions whose answer a passage can state */
-    struct eval_share stated_right;   /* answers, of the same questions */
-    size_t ranked;                    /* questions with an answer that name their documents */
-    double ndcg, recall;              /* sums over these */
-};
-
-struct eval_report {
-    const struct eval *eval;
-    struct eval_figures sets[EVAL_SETS_MAX];
-    struct eval_figures all;
-    size_t worst; /* EVAL_SETS_MAX if no question has an answer */
-};
-
-/* --- figures ---------------------------------------------------------------------------------- */
-
-static void count_in(struct eval_share *share, bool belongs, bool counts)
+static struct slice set_name(const struct eval_questions *qs, size_t set)
 {
-    share->of += belongs;
-    share->count += belongs && counts;
-}
-
-static double ratio_of(struct eval_share share)
-{
-    return (double)share.count / (double)share.of;
-}
-
-/* `set` is EVAL_SETS_MAX for all. `times` is scratch, with room for each question. */
-static struct eval_figures figures_of(const struct eval *e, size_t set, double *times)
-{
-    struct eval_figures f = { .first_words_s = 0 };
-    size_t len = 0;
-    for (const struct eval_question *q = e->questions; q < e->questions + e->asked_len; q++) {
-        if (set == EVAL_SETS_MAX || q->set == set) {
-            const bool is_right = q->failed_step.len == 0;
-            count_in(&f.right, q->key.accepted_len > 0, is_right);
-            count_in(&f.wrong, true, !is_right && !q->abstained);
-            count_in(&f.verified_right, q->is_verified, is_right);
-            count_in(&f.refused, q->key.accepted_len == 0, is_right);
-            count_in(&f.begins_right, q->key.accepted_len > 0, q->begins_right);
-            count_in(&f.written, q->key.accepted_len > 0, q->is_generated);
-            count_in(&f.written_right, q->is_generated, q->begins_right);
-            count_in(&f.hits_right, eval_is_stated(q), q->hits_are_right);
-            count_in(&f.stated_right, eval_is_stated(q), is_right);
-            if (q->key.accepted_len > 0 && q->documents_len > 0) {
-                f.ranked++;
-                f.ndcg += q->ndcg;
-                f.recall += q->recall;
-            }
-            times[len++] = q->first_words_s;
-        }
-    }
-    qsort(times, len, sizeof(*times), order_f64);
-    f.first_words_s = len == 0 ? 0 : (times[(len - 1) / 2] + times[len / 2]) / 2;
-    return f;
-}
-
-static bool make_report(const struct eval *e, struct eval_report *r)
-{
-    double *times = mem_array(e->asked_len, sizeof(*times));
-    if (times == NULL) {
-        return false;
-    }
-    r->all = figures_of(e, EVAL_SETS_MAX, times);
-    r->worst = EVAL_SETS_MAX;
-    for (size_t i = 0; i < e->sets_len; i++) {
-        r->sets[i] = figures_of(e, i, times);
-        if (r->sets[i].right.of > 0 &&
-            (r->worst == EVAL_SETS_MAX ||
-             ratio_of(r->sets[i].right) < ratio_of(r->sets[r->worst].right))) {
-            r->worst = i;
-        }
-    }
-    mem_free(times);
-    return true;
-}
-
-/* --- as JSON ---------------------------------------------------------------------------------- */
-
-#define SHARE(key, share) KV_OBJECT(key, KV("count", (share).count), KV("of", (share).of))
-
-static void put_figures(struct json_writer *w, const void *arg)
-{
-    const struct eval_figures *f = arg;
-    JSON_PUT(w, SHARE("right", f->right), SHARE("wrong", f->wrong),
-             SHARE("verified_right", f->verified_right), SHARE("refused", f->refused),
-             KV("first_words_s", (float)f->first_words_s),
-             SHARE("first_sentence_right", f->begins_right), SHARE("written", f->written),
-             SHARE("written_right", f->written_right), SHARE("in_answer", f->stated_right),
-             SHARE("in_hits", f->hits_right),
-             KV_IF(f->ranked > 0, KV("ndcg", (float)(f->ndcg / (double)f->ranked))),
-             KV_IF(f->ranked > 0, KV("recall", (float)(f->recall / (double)f->ranked))));
-}
-
-void eval_put_outcome(struct json_writer *w, const void *question)
-{
-    const struct eval_question *q = question;
-    JSON_ADD(w, KV("line", q->line), KV_IF(q->id.len > 0, KV_RAW("id", q->id)),
-             KV("set", q->set_name), KV("question", q->key.question),
-             KV_LIST("answers", q->key.accepted, q->key.accepted_len, json_slice_type),
-             KV("answer", q->answer), KV_BOOL("right", q->failed_step.len == 0),
-             KV("first_sentence_right", q->begins_right),
-             KV_IF(eval_is_stated(q), KV("in_hits", q->hits_are_right)),
-             KV_IF(q->failed_step.len > 0, KV("failed_step", q->failed_step)),
-             KV("first_words_s", (float)q->first_words_s));
-}
-
-static void put_sets(struct json_writer *w, const void *arg)
-{
-    const struct eval_report *r = arg;
-    for (size_t i = 0; i < r->eval->sets_len; i++) {
-        if (r->sets[i].wrong.of > 0) {
-            json_key_slice(w, r->eval->sets[i]);
-            put_figures(w, &r->sets[i]);
-        }
-    }
-}
-
-static void put_failures(struct json_writer *w, const void *arg)
-{
-    const struct eval *e = arg;
-    for (const struct eval_question *q = e->questions; q < e->questions + e->asked_len; q++) {
-        if (q->failed_step.len > 0) {
-            JSON_PUT(w, KV_BY(NULL, eval_put_outcome, q));
-        }
-    }
-}
-
-static int print_json(const struct eval *e, const struct eval_report *r)
-{
-    return cli_print_object(
-        JSON_KVS(KV_BY("all", put_figures, &r->all), KV_OBJECT("sets", KV_BY(NULL, put_sets, r)),
-                 KV_IF(r->worst < EVAL_SETS_MAX, KV("worst_set", e->sets[r->worst])),
-                 KV_ARRAY("failures", KV_BY(NULL, put_failures, e))));
-}
-
-/* --- as tables -------------------------------------------------------------------------------- */
-
-static struct slice set_name(const struct eval *e, size_t set)
-{
-    return e->sets[set].len > 0 ? e->sets[set] : SLICE_LIT("(none)");
+    return qs->sets[set].len > 0 ? qs->sets[set] : SLICE_LIT("(none)");
 }
 
 static void put_mean(struct cli_table *t, double sum, size_t len)
@@ -195,7 +45,7 @@ static void put_rows(struct cli_table t[3], struct slice name, const struct eval
     put_mean(&t[2], (double)f->hits_right.count, f->hits_right.of);
 }
 
-static int print_figures(const struct eval *e, const struct eval_report *r)
+static int print_figures(const struct eval_questions *qs, const struct eval_answer_figures *r)
 {
     static const struct table_column columns[] = {
         { "SET", .cut = TABLE_CUT_END },   { "RIGHT", .cut = TABLE_WHOLE },
@@ -211,9 +61,9 @@ static int print_figures(const struct eval *e, const struct eval_report *r)
                                                 { "IN THE ANSWER", .cut = TABLE_WHOLE },
                                                 { "IN THE FIRST 3 HITS", .cut = TABLE_WHOLE } };
     struct cli_table t[] = { TABLE_OF(columns), TABLE_OF(further), TABLE_OF(hits) };
-    for (size_t i = 0; e->sets_len > 1 && i < e->sets_len; i++) {
+    for (size_t i = 0; qs->sets_len > 1 && i < qs->sets_len; i++) {
         if (r->sets[i].wrong.of > 0) {
-            put_rows(t, set_name(e, i), &r->sets[i]);
+            put_rows(t, set_name(qs, i), &r->sets[i]);
         }
     }
     put_rows(t, SLICE_LIT("all"), &r->all);
@@ -223,15 +73,20 @@ static int print_figures(const struct eval *e, const struct eval_report *r)
         const int printed = table_print(&t[i]);
         code = code != CLI_OK ? code : printed;
     }
-    if (e->sets_len > 1 && r->worst < EVAL_SETS_MAX) {
+    if (qs->sets_len > 1 && r->worst < EVAL_SETS_MAX) {
         printf("\nworst set: ");
-        cli_put_line(set_name(e, r->worst));
-        printf(", %.2f right\n", ratio_of(r->sets[r->worst].right));
+        cli_put_line(set_name(qs, r->worst));
+        printf(", %.2f right\n", eval_share_ratio(r->sets[r->worst].right));
     }
     return code;
 }
 
-static void print_failure(const struct eval_question *q)
+struct failure {
+    const struct eval_question *question;
+    const struct eval_answer *answer;
+};
+
+static void print_failure(const struct eval_question *q, const struct eval_answer *a)
 {
     printf("%s %" PRIu64 ": ", q->unit, q->line);
     cli_put_line(q->key.question);
@@ -241,56 +96,53 @@ static void print_failure(const struct eval_question *q)
         cli_put_line(q->key.accepted[i]);
     }
     printf("\n    got:    ");
-    cli_put_line(q->answer);
-    printf("%s\n", q->is_verified ? " (verified)" : "");
+    cli_put_line(a->text);
+    printf("%s\n", a->is_verified ? " (verified)" : "");
 }
 
 static int compare_failures(const void *a, const void *b)
 {
-    const struct eval_question *x = *(const struct eval_question *const *)a;
-    const struct eval_question *y = *(const struct eval_question *const *)b;
-    const int order = slice_compare(x->failed_step, y->failed_step);
-    return order != 0 ? order : (x->line > y->line) - (x->line < y->line);
+    const struct failure *x = a;
+    const struct failure *y = b;
+    const int order = slice_compare(x->answer->failed_step, y->answer->failed_step);
+    return order != 0 ? order : order_u64(&x->question->line, &y->question->line);
 }
 
-static int print_failures(const struct eval *e)
+static int print_failures(const struct eval_run *run)
 {
-    const struct eval_question **failed = mem_array(e->asked_len, sizeof(*failed));
+    struct failure *failed = mem_array(run->done, sizeof(*failed));
     if (failed == NULL) {
         return cli_fail(err_text(SHOAL_ENOMEM));
     }
     size_t len = 0;
-    for (const struct eval_question *q = e->questions; q < e->questions + e->asked_len; q++) {
-        if (q->failed_step.len > 0) {
-            failed[len++] = q;
+    for (size_t i = 0; i < run->done; i++) {
+        const struct eval_answer *a = &run->sides[0].outcomes[i].answer;
+        if (a->failed_step.len > 0) {
+            failed[len++] = (struct failure){ &run->questions->list[i], a };
         }
     }
-    qsort((void *)failed, len, sizeof(*failed), compare_failures);
+    qsort(failed, len, sizeof(*failed), compare_failures);
     for (size_t at = 0; at < len;) {
+        const struct slice step = failed[at].answer->failed_step;
         size_t end = at;
-        while (end < len && slice_equal(failed[end]->failed_step, failed[at]->failed_step)) {
+        while (end < len && slice_equal(failed[end].answer->failed_step, step)) {
             end++;
         }
         printf("\n%zu failed at the step ", end - at);
-        cli_put_line(failed[at]->failed_step);
+        cli_put_line(step);
         printf("\n");
         for (; at < end; at++) {
-            print_failure(failed[at]);
+            print_failure(failed[at].question, failed[at].answer);
         }
     }
-    mem_free((void *)failed);
+    mem_free(failed);
     return CLI_OK;
 }
 
-int eval_print_report(const struct eval *e, bool as_json)
+int eval_print_answers(const struct eval_run *run)
 {
-    struct eval_report report = { .eval = e };
-    if (!make_report(e, &report)) {
-        return cli_fail(err_text(SHOAL_ENOMEM));
-    }
-    if (as_json) {
-        return print_json(e, &report);
-    }
-    const int code = print_figures(e, &report);
-    return code == CLI_OK ? print_failures(e) : code;
+    struct eval_answer_figures figures;
+    CLI_TRY(cli_report(eval_answer_figures(run, 0, &figures), NULL));
+    CLI_TRY(print_figures(run->questions, &figures));
+    return print_failures(run);
 }

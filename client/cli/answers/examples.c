@@ -61,35 +61,33 @@ static enum shoal_err print_example(const struct eval_question *q, struct json_v
                : err_errno(why, errno, "writing the example");
 }
 
-static enum shoal_err make_example(const struct cli *cli, struct eval_question *q,
+static enum shoal_err make_example(const struct cli *cli, const struct eval_question *q,
                                    enum example_outcome *outcome, struct errbuf *why)
 {
-    SCOPED(json_free) struct json_doc *response = NULL;
-    TRY(eval_ask(cli, q, &response, why));
-    TRY(judge_example(q, json_root(response), outcome));
-    const enum shoal_err rc = *outcome == EXAMPLE_WRITTEN
-                                  ? print_example(q, json_root(response), why)
-                                  : SHOAL_OK;
+    SCOPED(eval_reply_release) struct eval_reply reply = { 0 };
+    TRY(eval_ask(cli, cli->subject, JSON_KVS(eval_asking(q), eval_ask_settings(cli)), &reply, why));
+    TRY(judge_example(q, reply.result, outcome));
+    const enum shoal_err rc = *outcome == EXAMPLE_WRITTEN ? print_example(q, reply.result, why)
+                                                          : SHOAL_OK;
     *outcome = rc == SHOAL_ENOTFOUND ? EXAMPLE_UNBACKED : *outcome;
     return rc == SHOAL_ENOTFOUND ? SHOAL_OK : rc;
 }
 
-static int make_examples(const struct cli *cli, const struct eval *e)
+static int make_examples(const struct cli *cli, const struct eval_questions *qs)
 {
     size_t counts[EXAMPLE_OUTCOMES] = { 0 };
     struct progress progress;
     progress_begin(&progress, cli->clock);
-    for (size_t i = 0; i < e->questions_len; i++) {
+    for (size_t i = 0; i < qs->len; i++) {
         struct errbuf why = { 0 };
         enum example_outcome outcome = EXAMPLE_UNVERIFIED;
-        const enum shoal_err rc = make_example(cli, &e->questions[i], &outcome, &why);
+        const enum shoal_err rc = make_example(cli, &qs->list[i], &outcome, &why);
         if (rc != SHOAL_OK) {
-            return cli_fail(
-                err_why(&why, err_prefix(&why, rc, "line %" PRIu64, e->questions[i].line)));
+            return cli_fail(err_why(&why, err_prefix(&why, rc, "line %" PRIu64, qs->list[i].line)));
         }
         counts[outcome]++;
-        progress_show(&progress, i + 1, e->questions_len, i + 1 == e->questions_len,
-                      "%zu of %zu questions", i + 1, e->questions_len);
+        progress_show(&progress, i + 1, qs->len, i + 1 == qs->len, "%zu of %zu questions", i + 1,
+                      qs->len);
     }
     cli_notef("%zu examples; left out: %zu not verified, %zu wrong, %zu not told by passages",
               counts[EXAMPLE_WRITTEN], counts[EXAMPLE_UNVERIFIED], counts[EXAMPLE_WRONG],
@@ -99,9 +97,10 @@ static int make_examples(const struct cli *cli, const struct eval *e)
 
 static int run_examples(struct cli *cli)
 {
-    SCOPED(eval_release) struct eval e = { 0 };
-    CLI_TRY(eval_read_questions(&e, cli->words[1]));
-    return make_examples(cli, &e);
+    SCOPED(eval_questions_release) struct eval_questions qs = eval_questions_make();
+    CLI_TRY(eval_read_files(&qs, cli->words[1], NULL));
+    eval_print_notes(&qs.notes);
+    return make_examples(cli, &qs);
 }
 
 static const struct cli_form forms[] = {

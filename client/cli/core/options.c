@@ -32,7 +32,7 @@ const struct config_option cli_options[] = {
       .help =
           "import: the id of the first row of .npy and .fvecs; by default the first free one." },
     { OPTION("rerank", CONFIG_BOOL, NULL, NULL),
-      .help = "search TEXT, context: true always reranks, and false never does." },
+      .help = "search TEXT, context, eval: true always reranks, and false never does." },
     { OPTION("rerank-depth", CONFIG_U64, "N", NULL), .min = 1, .max = 64,
       .help = "search TEXT, context, ask, chat, eval, examples: how many passages the reranker "
               "reads in full." },
@@ -86,7 +86,7 @@ const struct config_option cli_options[] = {
               "all by default. tables: how many tables; 100 by default. sql: how many rows; "
               "100,000 by default. documents NAME: how many; all by default." },
     { OPTION("max-tokens", CONFIG_U64, "N", NULL), .min = 1, .max = 1000000,
-      .help = "context: the budget; 2,000 by default." },
+      .help = "context, eval: the budget of a context; 2,000 by default." },
     { OPTION("effort", CONFIG_STRING, "NAME", "auto"),
       .help =
           "ask, chat, eval, examples: quick, auto or thorough; how much work an answer may take." },
@@ -94,6 +94,19 @@ const struct config_option cli_options[] = {
       .help = "ask, chat, eval, examples: instructions for a capable language model." },
     { FLAG("trace"),
       .help = "ask, chat, eval: shows the steps that an answer took; eval saves them." },
+    { OPTION("measure", CONFIG_STRING, "LIST", NULL),
+      .help =
+          "eval: search, context or answers, with commas between them. By default it measures "
+          "searches for queries that have only documents, and answers for those with answers." },
+    { OPTION("versus", CONFIG_STRING, "NAME=VALUE", NULL), .repeats = true, .in_lines = true,
+      .help = "eval: compares with a second side, which differs in this. NAME is collection, "
+              "embedder, weights, rerank, rerank-depth, recency, recency-weight, recency-field, "
+              "filter, tenant, shard-key, max-tokens, limit, show-metadata, effort, instructions "
+              "or model. An empty VALUE means the default. May be given several times." },
+    { OPTION("qrels", CONFIG_STRING, "FILE", NULL),
+      .help = "eval: judgments for the queries, in the form of BEIR or TREC." },
+    { OPTION("cutoff", CONFIG_U64, "N", "10"), .min = 1, .max = 1000,
+      .help = "eval: how many documents count in nDCG, recall and MRR." },
     { OPTION("save", CONFIG_STRING, "FILE", NULL),
       .help = "eval: appends each response and its judgement to this file, as a line of JSON." },
     { OPTION("shards", CONFIG_U64, "N", "1"), .min = 1, .max = 256,
@@ -204,7 +217,8 @@ const struct config_option cli_options[] = {
       .help = "collection create --dim, import: how vectors are stored: float32, float16 (half the "
               "space) or uint8 (a quarter, for integers from 0 to 255)." },
     { OPTION("embedder", CONFIG_STRING, "MODEL", NULL),
-      .help = "collection create: the model that embeds its documents, if not the default." },
+      .help = "collection create: the model that embeds its documents, if not the default. eval: "
+              "measures with this embedder of the collection, which may be its standby." },
     { OPTION("local-only", CONFIG_BOOL, NULL, "false"),
       .help = "collection create: none of its texts ever goes to a model provider." },
     { OPTION("zones", CONFIG_STRING, "NAMES", NULL),
@@ -258,9 +272,9 @@ const struct config_option cli_options[] = {
     { FLAG("folders"), .help = "model check, model checks, model uncheck: for the commands on "
                                "folders; needs no server." },
     { OPTION("model", CONFIG_STRING, "MODEL", NULL),
-      .help = "ask, chat, eval, examples, mcp, model check, FOLDER: the language model of a folder "
-              "or of a data directory, given as for `shoald --model`; best chooses one for this "
-              "machine." },
+      .help = "eval: the language model that answers. ask, chat, examples, mcp, model check, "
+              "FOLDER: the language model of a folder or of a data directory, given as for `shoald "
+              "--model`; best chooses one for this machine." },
     { OPTION("share", CONFIG_U64, "PERCENT", "3"), .min = 1, .max = 50,
       .help = "model rollout: the share of the requests that the new model gets first." },
     { OPTION("slower", CONFIG_U64, "N", "2"), .min = 1, .max = 1000,
