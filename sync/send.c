@@ -2,6 +2,8 @@
 
 #include "base/err_json.h"
 #include "base/json/json_literal.h"
+#include "base/mem.h"
+#include "base/mem_sparse.h"
 #include "base/order.h"
 #include "base/patience.h"
 #include "base/point/backlog_member.h"
@@ -554,6 +556,10 @@ enum shoal_err sender_start(struct sender *s, const struct document_store *to,
                             size_t len, struct errbuf *why)
 {
     *s = (struct sender){ .to = to, .report = report };
+    s->batches = mem_sparse((SEND_THREADS + 1) * sizeof(*s->batches));
+    if (s->batches == NULL) {
+        return err_set(why, SHOAL_ENOMEM, "out of memory for the batches of texts");
+    }
     s->filling = &s->batches[0];
     for (size_t i = 0; i < len; i++) {
         if (!files[i].is_settled) {
@@ -571,6 +577,7 @@ enum shoal_err sender_start(struct sender *s, const struct document_store *to,
         end_threads(s);
         cond_release(&s->changed);
         mutex_release(&s->mutex);
+        mem_free(s->batches);
         return rc;
     }
     show_begin(s);
@@ -684,6 +691,7 @@ enum shoal_err sender_end(struct sender *s, struct errbuf *why)
     for (size_t i = 0; i <= SEND_THREADS; i++) {
         clear(&s->batches[i]);
     }
+    mem_free(s->batches);
     conversions_release(&s->conversions);
     cond_release(&s->changed);
     mutex_release(&s->mutex);

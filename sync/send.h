@@ -78,7 +78,7 @@ struct sender {
     struct ingest_report *report;
     uint64_t files_total; /* 0: the store hears of no progress. It may change after a flush. */
 
-    struct send_batch batches[SEND_THREADS + 1];
+    struct send_batch *batches;     /* SEND_THREADS + 1, of which a small call uses little */
     struct send_batch *filling;     /* the caller's */
     struct conversions conversions; /* likewise */
     struct thread threads[SEND_THREADS];

@@ -3,7 +3,6 @@
  * all. */
 #include "base/hash.h"
 #include "base/mem.h"
-#include "base/mem_sparse.h"
 #include "base/scope.h"
 #include "client/handle.h"
 #include "client/ingest/collection_store.h"
@@ -175,7 +174,7 @@ enum shoal_err ingest__add(struct shoal *db, const char *collection, const char 
                            struct ingest_sums *sums, struct errbuf *why)
 {
     struct collection_store to = collection_store_of(db, collection, what->shard_key, 0);
-    SCOPED(mem_free) struct document_adding *a = mem_sparse(sizeof(*a));
+    SCOPED(mem_free) struct document_adding *a = mem_calloc(1, sizeof(*a));
     TRY_ALLOC(a);
     to.store.set = set;
     to.store.defers = (what->flags & SHOAL_INGEST_DEFER) != 0;
