@@ -194,10 +194,11 @@ static bool may_be_due(struct directory *d, bool leads)
 
 /* Prints nothing if no change is due. */
 static enum shoal_err print_raise(struct directory *d, bool leads, struct buf *command,
-                                  uint32_t *version, struct errbuf *why)
+                                  uint32_t *version, uint64_t *epoch, struct errbuf *why)
 {
     SCOPED_LOCK(&d->mutex);
     const struct catalog_map *m = d->map;
+    *epoch = m->epoch;
     *version = leads && are_all_upgraded(d) ? CLUSTER_VERSION_OWN : CLUSTER_VERSION_FLOOR;
     if (*version <= m->cluster_version) {
         return SHOAL_OK;
@@ -214,17 +215,21 @@ static enum shoal_err raise_once(struct directory *d, bool leads, uint64_t deadl
 {
     SCOPED(buf_release) struct buf command = buf_make(CATALOG_COMMAND_MAX);
     uint32_t version = 0;
+    uint64_t epoch = 0;
     uint64_t value = 0;
     const enum shoal_err confirmed = directory_confirm(d, deadline_ns, why);
     if (confirmed == SHOAL_OK && !may_be_due(d, leads)) {
         return SHOAL_OK;
     }
     directory_gossip(d); /* An older process may be the reason why there is no confirmation. */
-    TRY(print_raise(d, leads, &command, &version, why));
+    TRY(print_raise(d, leads, &command, &version, &epoch, why));
     if (confirmed != SHOAL_OK || command.len == 0) {
         return confirmed;
     }
-    TRY(directory__commit(d, buf_slice(&command), deadline_ns, &value, why));
+    const enum shoal_err rc = directory__commit(d, buf_slice(&command), deadline_ns, &value, why);
+    /* A sole process confirms its map without a wait, so the next try could see the same one. */
+    TRY(rc == SHOAL_ECONFLICT ? directory_wait(d, epoch, deadline_ns) : SHOAL_OK);
+    TRY(rc);
     log_info("the catalog raises the cluster version", LOG_U64("minor", version));
     return SHOAL_OK;
 }

@@ -7,12 +7,13 @@ import signal
 import subprocess
 import sys
 from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Any
 
 import pytest
 from python_package import ROOT
-from shoald import BIN, SLOWDOWN, scaled
+from shoald import BIN, SLOWDOWN, rounds, scaled
 
 pytestmark = pytest.mark.skipif(SLOWDOWN > 1, reason="Python would need the sanitizer, too")
 
@@ -63,6 +64,14 @@ def test_each_is_a_database_of_its_own(shoal: Any, place: Path) -> None:
         assert one["v"].nearest([1, 0])[0].id == 1
 
 
+def test_a_start_never_loses_to_itself(shoal: Any, capfd: pytest.CaptureFixture[str]) -> None:
+    """The catalog and the node both raise the version of a new cluster. The loser used to warn, and
+    to pause for half a second."""
+    with ThreadPoolExecutor(4) as threads:
+        list(threads.map(lambda _: shoal.open().close(), range(rounds(40, 1000))))
+    assert capfd.readouterr().err == ""
+
+
 def test_only_a_directory_sets_space_aside(shoal: Any, place: Path, tmp_path: Path) -> None:
     with shoal.open() as brief, shoal.open(tmp_path / "data") as lasting:
         for db in brief, lasting:
@@ -107,6 +116,11 @@ def test_what_cannot_be_meant_is_refused(shoal: Any, monkeypatch: pytest.MonkeyP
 def test_it_goes_at_the_exit(place: Path, end: str) -> None:
     assert run(f"print(len(os.listdir({str(place)!r})))\n{end}") == "1\n"
     assert os.listdir(place) == []
+
+
+def test_the_import_leaves_the_environment_as_it_was(place: Path) -> None:
+    name = "OPENBLAS_THREAD_TIMEOUT"
+    assert run(f"os.system('printenv {name}')").strip() == os.environ.get(name, "")
 
 
 FORK = """
