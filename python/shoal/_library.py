@@ -313,8 +313,19 @@ SIGNATURES: dict[str, tuple[Any, list[Any]]] = {
 }
 
 
+#: OpenBLAS starts a thread for each core when it is loaded, and each spins for 2 to the power of
+#: this many cycles: by default for a tenth of a second. Shoal never gives them work.
+BLAS_SPIN = "OPENBLAS_THREAD_TIMEOUT"
+
+
 def _load(path: str) -> ctypes.CDLL:
-    library = ctypes.CDLL(path)
+    is_set = BLAS_SPIN in os.environ
+    os.environ.setdefault(BLAS_SPIN, "4")
+    try:
+        library = ctypes.CDLL(path)
+    finally:
+        if not is_set:
+            del os.environ[BLAS_SPIN]
     for name, (result, arguments) in SIGNATURES.items():
         function = getattr(library, name)
         function.restype, function.argtypes = result, arguments
