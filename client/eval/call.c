@@ -86,8 +86,9 @@ int shoal_eval(const struct shoal_eval *what, char **json, char **text, char *wh
     SCOPED(buf_release) struct buf lines = buf_make(EVAL_REPORT_BYTES_MAX);
     struct shoal_eval own = *what;
     struct errbuf err = { 0 };
+    size_t len = 0;
     const enum shoal_err rc = evaluate(&own, &report, &lines, &err);
-    *json = rc == SHOAL_OK ? buf_detach(&report, NULL) : NULL;
-    *text = lines.len > 0 && buf_cstr(&lines) != NULL ? buf_detach(&lines, NULL) : NULL;
+    *json = rc == SHOAL_OK ? buf_detach(&report, &len) : NULL;
+    *text = lines.len > 0 && buf_cstr(&lines) != NULL ? buf_detach(&lines, &len) : NULL;
     return handle__finish(rc, &err, why);
 }

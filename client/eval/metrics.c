@@ -9,18 +9,21 @@
 const char *const eval_measure_names[MEASURES] = { "search", "context", "answers" };
 
 const struct eval_metric_row eval_metrics[METRICS] = {
-    [METRIC_NDCG] = { MEASURE_SEARCH, "ndcg", "nDCG", .has_cutoff = true, .leads = true },
-    [METRIC_RECALL] = { MEASURE_SEARCH, "recall", "recall", .has_cutoff = true },
-    [METRIC_MRR] = { MEASURE_SEARCH, "mrr", "MRR", .has_cutoff = true },
-    [METRIC_SEARCH_SECONDS] = { MEASURE_SEARCH, "seconds", "seconds", .is_cost = true },
-    [METRIC_CONTEXT_RECALL] = { MEASURE_CONTEXT, "recall", "recall", .leads = true },
-    [METRIC_CONTEXT_ANSWER] = { MEASURE_CONTEXT, "has_answer", "has the answer", .leads = true },
-    [METRIC_CONTEXT_PRECISION] = { MEASURE_CONTEXT, "precision", "precision" },
-    [METRIC_CONTEXT_TOKENS] = { MEASURE_CONTEXT, "tokens", "tokens", .is_cost = true },
-    [METRIC_RIGHT] = { MEASURE_ANSWERS, "right", "right", .leads = true },
-    [METRIC_REFUSED] = { MEASURE_ANSWERS, "refused", "refused", .leads = true },
-    [METRIC_WRONG] = { MEASURE_ANSWERS, "wrong", "wrong", .is_cost = true, .leads = true },
-    [METRIC_ANSWER_SECONDS] = { MEASURE_ANSWERS, "seconds", "seconds", .is_cost = true },
+    [METRIC_NDCG] = { "ndcg", "nDCG", .measure = MEASURE_SEARCH, .has_cutoff = true,
+                      .leads = true },
+    [METRIC_RECALL] = { "recall", "recall", .measure = MEASURE_SEARCH, .has_cutoff = true },
+    [METRIC_MRR] = { "mrr", "MRR", .measure = MEASURE_SEARCH, .has_cutoff = true },
+    [METRIC_SEARCH_SECONDS] = { "seconds", "seconds", .measure = MEASURE_SEARCH, .is_cost = true },
+    [METRIC_CONTEXT_RECALL] = { "recall", "recall", .measure = MEASURE_CONTEXT, .leads = true },
+    [METRIC_CONTEXT_ANSWER] = { "has_answer", "has the answer", .measure = MEASURE_CONTEXT,
+                                .leads = true },
+    [METRIC_CONTEXT_PRECISION] = { "precision", "precision", .measure = MEASURE_CONTEXT },
+    [METRIC_CONTEXT_TOKENS] = { "tokens", "tokens", .measure = MEASURE_CONTEXT, .is_cost = true },
+    [METRIC_RIGHT] = { "right", "right", .measure = MEASURE_ANSWERS, .leads = true },
+    [METRIC_REFUSED] = { "refused", "refused", .measure = MEASURE_ANSWERS, .leads = true },
+    [METRIC_WRONG] = { "wrong", "wrong", .measure = MEASURE_ANSWERS, .is_cost = true,
+                       .leads = true },
+    [METRIC_ANSWER_SECONDS] = { "seconds", "seconds", .measure = MEASURE_ANSWERS, .is_cost = true },
 };
 
 /* All requests take the settings that are not listed, or the server refuses them. */

@@ -28,9 +28,9 @@ enum eval_metric {
 };
 
 struct eval_metric_row {
-    enum eval_measure measure;
     const char *name;  /* in JSON */
     const char *label; /* in a table */
+    enum eval_measure measure;
     bool has_cutoff;
     bool is_cost; /* Less is better. */
     bool leads;   /* A query is listed as changed by the first such metric that differs. */
