@@ -13,6 +13,7 @@ lie. ``shoal.aio`` is the same for asyncio.
 from __future__ import annotations
 
 from ._answers import AnswerStream
+from ._evaluation import Change, Evaluation, Metric
 from ._library import lib as _lib
 from .database import Collection, Database, open
 from .embedder import Embedder
@@ -61,6 +62,7 @@ __all__ = [
     "Answer",
     "AnswerStream",
     "Canceled",
+    "Change",
     "Collection",
     "Context",
     "Database",
@@ -69,8 +71,10 @@ __all__ = [
     "Documents",
     "Embedder",
     "Error",
+    "Evaluation",
     "Folder",
     "Ingested",
+    "Metric",
     "Mirrored",
     "InvalidRequest",
     "NotFound",

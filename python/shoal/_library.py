@@ -287,6 +287,7 @@ SIGNATURES: dict[str, tuple[Any, list[Any]]] = {
     "shoal_id_parse": (c_int, [c_char_p, POINTER(Id)]),
     "shoal_call": (c_int, [Handle, c_char_p, c_char_p, c_char_p, POINTER(c_void_p), Why]),
     "shoal_text_free": (None, [c_void_p]),
+    "shoal_eval": (c_int, [c_void_p, Out, Out, Why]),
     "shoal_snapshot_create": (c_int, [Handle, c_char_p, c_bool, POINTER(c_void_p), Why]),
     "shoal_snapshot_verify": (c_int, [Handle, POINTER(c_void_p), Why]),
     "shoal_snapshot_restore": (c_int, [Handle, c_char_p, c_char_p, Why]),

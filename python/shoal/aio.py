@@ -196,6 +196,7 @@ class AsyncCollection:
     set_metadata = _awaited(Collection.set_metadata)
     search = _awaited(Collection.search)
     context = _awaited(Collection.context)
+    eval = _awaited(Collection.eval)
     grep = _awaited(Collection.grep)
     outline = _awaited(Collection.outline)
     read = _awaited(Collection.read)

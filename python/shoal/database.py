@@ -14,13 +14,13 @@ from ._address import url_of
 from ._answers import _explained
 from ._connection import Connection
 from ._erasure import DocumentErasure, TenantErasure
+from ._evaluation import CollectionEvaluation
 from ._library import text
 from ._mirror import DocumentMirror
 from ._opening import connect
 from ._points import PointMethods, _create
 from ._reading import DocumentReading
 from ._rollouts import EmbedderChanges, Rollouts
-from ._searching import DocumentSearch
 from ._temporary import TEMPORARY
 from .embedder import AnyEmbedder, Chosen
 from .errors import InvalidRequest, NotFound
@@ -32,7 +32,12 @@ _NOWHERE: Any = ...
 
 
 class Collection(
-    EmbedderChanges, DocumentErasure, DocumentMirror, DocumentReading, DocumentSearch, PointMethods
+    EmbedderChanges,
+    DocumentErasure,
+    DocumentMirror,
+    DocumentReading,
+    CollectionEvaluation,
+    PointMethods,
 ):
     """A collection of documents, or of vectors. It is made when something is stored in it."""
 
