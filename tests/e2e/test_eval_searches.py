@@ -10,8 +10,8 @@ from typing import Any
 
 import pytest
 from provider import Provider, stream, whole
-from shoald import BIN, Shoald, scaled
-from test_embedder_change import Embedders, Notes, text_of
+from shoald import BIN, Shoald, acting, scaled
+from test_embedder_change import Embedders, Notes, text_of, vector_of
 
 type Json = dict[str, Any]
 
@@ -250,3 +250,27 @@ def test_a_standby_is_measured_and_another_embedder_is_refused(
     for model in "old-embed", "new-embed":
         texts = {t for b in provider.sent("embeddings") if b["model"] == model for t in b["input"]}
         assert texts >= {text_of(1), "where is thing1x", "where is thing2x"}
+
+
+def test_the_standby_shows_a_tenant_only_its_own(tmp_path: Path) -> None:
+    with Embedders() as provider, Shoald(
+        tmp_path / "a", args=["--provider", provider.url, "--api-key", "k"]
+    ) as server:
+        url, path = f"http://{server.http}", "/v1/collections/c"
+        shoal(url, "--key=k", "collection", "create", "c", "--embedder=old-embed")
+        for n, tenant in enumerate(["ada", "bob"]):
+            body = {"documents": [{"id": tenant, "text": text_of(n)}]}
+            server.ok("PUT", f"{path}/documents", body,
+                      headers={"api-key": acting("k", tenant=tenant)})
+        shoal(url, "--key=k", "embedder", "start", "c", "new-embed")
+        shoal(url, "--key=k", "embedder", "wait", "c")
+        (hit,) = server.ok("POST", f"{path}/search", {"text": text_of(1), "embedder": "standby"},
+                           headers={"api-key": acting("k", tenant="ada")})["passages"]
+        cosine = math.sumprod(*(vector_of("new-embed", text_of(n)) for n in (0, 1)))
+        assert hit["document"] == "ada" and hit["score"] == pytest.approx(cosine, abs=1e-5)
+        out = shoal(url, "--key=k", "eval", "c", "-", "--json", "--embedder=standby",
+                    "--tenant=ada", "--versus=tenant=bob",
+                    lines=[{"question": text_of(0), "documents": ["ada"]}])[0]
+        (query,) = json.loads(out)["queries"]
+        assert [side["search"]["documents"] for side in (query, query["versus"])] == [
+            ["ada"], ["bob"]]

@@ -153,6 +153,10 @@ def test_arguments_are_obeyed_or_refused(shared):
     assert "at six" in shared.run("documents", "./notes", "show", "harbour.txt")[0]
     (shared.home / "q.jsonl").write_text('{"question": "When does it open?", "answers": ["six"]}')
     shared.run("eval", "./notes", "./q.jsonl")
+    (shared.home / "q.jsonl").write_text('{"question": "harbour", "documents": ["harbour.txt"]}')
+    report = json.loads(shared.run("eval", "./notes", "./q.jsonl", "--json")[0])
+    assert report["metrics"]["search"]["mrr"]["mean"] == 1 and not report["notes"]
+    shared.run("eval", "./notes", "./q.jsonl", "--versus", "collection=other", code=2)
     for words in ("search ./notes/bread.txt ./notes/harbour.txt", "ask ./notes why ./notes",
                   "mcp ./notes --filter {}", "forget ./notes --dry-run",
                   "search notes boats --exclude a", "ask ./notes why --tenant ada"):
