@@ -77,6 +77,11 @@ def test_a_command_refuses_an_option_that_it_does_not_use(owner, words, name):
     assert not out and f"`shoal {name}` does not use {option}" in err
 
 
+def test_import_refuses_a_first_id_for_rows_that_it_does_not_number(owner):
+    said = owner.run("import", "v", "--first-id=5", text='{"id": 1, "vector": [1, 0]}', code=1)[1]
+    assert "uses --first-id only for" in said
+
+
 def test_a_variable_may_stay_unused_unless_it_restricts(owner):
     assert "45 euros" in owner.run("grep", "./notes", "rent", env={"SHOALC_FORCE": "true"})[0]
     said = owner.run("collection", "delete", "c", code=2, env={"SHOALC_TENANT": "ada"})[1]

@@ -205,6 +205,10 @@ static enum shoal_err plan(struct import *in, struct errbuf *why)
             close_file(file);
         }
     }
+    if (!in->counts_rows && config_is_set(in->cli->flags, "first-id")) {
+        return err_set(why, SHOAL_EINVAL,
+                       "`shoal import` uses --first-id only for .npy and .fvecs without --ids");
+    }
     return in->counts_rows ? choose_first_id(in, why) : SHOAL_OK;
 }
 
