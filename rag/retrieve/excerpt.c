@@ -22,8 +22,7 @@ const struct json_type passage_excerpt_type = {
     .name = "Excerpt", JSON_OBJECT_TYPE(struct passage_excerpt, excerpt_keys)
 };
 
-/* Sets p->excerpt and p->parts. */
-static enum shoal_err excerpt_choose(struct slice question, struct passage *p, struct arena *arena)
+enum shoal_err excerpt_choose(struct slice question, struct passage *p, struct arena *arena)
 {
     struct passage_excerpt *e = arena_array(arena, 1, sizeof(*e));
     struct slice piece;

@@ -19,6 +19,9 @@ extern const struct json_type passage_excerpt_type;
  * text that they must have, or is empty. SHOAL_ENOMEM. */
 SHOAL_MUST_CHECK enum shoal_err excerpt_quote_blocks(struct slice question, struct slice match,
                                                      struct passage *p, struct arena *arena);
+/* Sets p->excerpt and p->parts. SHOAL_ENOMEM. */
+SHOAL_MUST_CHECK enum shoal_err excerpt_choose(struct slice question, struct passage *p,
+                                               struct arena *arena);
 /* Sets `excerpt` and `parts` of each passage that has no excerpt yet. SHOAL_ENOMEM. */
 SHOAL_MUST_CHECK enum shoal_err excerpt_choose_all(struct slice question, struct passages *found,
                                                    struct arena *arena);

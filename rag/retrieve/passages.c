@@ -462,6 +462,10 @@ static enum shoal_err embed_question(struct gateway *g, struct hybrid_search *s,
                                      struct query_answer *worded, struct passages *out,
                                      struct errbuf *why)
 {
+    s->vector.vector = s->query->tuning.vector.values; /* An earlier round has made it. */
+    if (s->vector.vector != NULL) {
+        return SHOAL_OK;
+    }
     const uint64_t start_ns = clock_mono_ns(s->ctx->clock);
     struct query_context sooner = *s->ctx;
     sooner.deadline_ns = embedder_deadline(g, s, start_ns);
@@ -546,6 +550,7 @@ static enum shoal_err find(struct gateway *g, const struct collection *c,
     TRY((lacks_model ? search_given : search_all)(g, &s, &scored, &worded, out, why));
     TRY(scored.len > 0 && worded.len > 0 ? drop_gone(&s, &worded, why) : SHOAL_OK);
     const struct query_answer *answer = s.vector.vector != NULL ? &scored : &worded;
+    out->vector = (struct given_vector){ s.vector.vector, c->schema.spaces[s.space].dim };
     out->coverage = answer->coverage;
     out->timings.shards = answer->shards;
     out->timings.shards_len = answer->coverage.asked;

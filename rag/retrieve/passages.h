@@ -79,8 +79,11 @@ struct passage {
 struct passages {
     struct passage list[PASSAGES_MAX]; /* best first */
     size_t len;
-    bool truncated;   /* The embedder has not read the end of the question. */
-    bool is_english;  /* The question is, and so is the passage that came first. */
+    const struct passage *all; /* hit_list_find() sets these; `list` is their beginning */
+    size_t all_len;
+    struct given_vector vector; /* of the text; none if the search went by words */
+    bool truncated;             /* The embedder has not read the end of the question. */
+    bool is_english;            /* The question is, and so is the passage that came first. */
     bool is_scored;   /* A reranker has read passages, and its logits fit the calibration. */
     bool is_reranked; /* A reranker has read passages, whatever the scale of its logits. */
     struct slice rerank_problem; /* It tells why a reranking did not finish; it may be empty. */
@@ -142,8 +145,8 @@ struct passages_query {
     struct slice text;
     struct slice words;    /* Passages with these words are candidates as well; may be empty. */
     struct slice topic;    /* Passages about this come earlier; may be empty. */
-    uint32_t limit;        /* 1..PASSAGES_MAX */
-    uint32_t per_document; /* for per_document_find(); 0: no limit */
+    uint32_t limit;        /* 1..PASSAGES_MAX, or more for hit_list_find() */
+    uint32_t per_document; /* for hit_list_find(); 0: no limit */
     const struct filter *filter; /* NULL: none */
     enum passages_rerank rerank;
     struct passages_tuning tuning;

@@ -130,7 +130,7 @@ const struct json_type passage_citation_type = { .name = "Citation",
                                                  JSON_OBJECT_TYPE(struct passage, citation_keys) };
 
 static const struct json_key passages_keys[] = {
-    { JSON_FIELD_ARRAY("passages", struct passages, list, len, passage_type),
+    { JSON_FIELD_LIST("passages", struct passages, all, all_len, passage_type),
       .description = "The passages, the best first." },
     { JSON_FIELD("truncated", struct passages, truncated), .if_empty = JSON_LEFT_OUT,
       .description = "The text was too long to be embedded whole." },

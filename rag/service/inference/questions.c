@@ -9,9 +9,8 @@
 #include "rag/context/context.h"
 #include "rag/ingest/standby.h"
 #include "rag/parts.h"
-#include "rag/retrieve/excerpt.h"
+#include "rag/retrieve/hit_list.h"
 #include "rag/retrieve/passage_metadata.h"
-#include "rag/retrieve/per_document.h"
 #include "rag/retrieve/query_vector.h"
 #include "rag/retrieve/recency.h"
 #include "rag/retrieve/signals.h"
@@ -148,17 +147,29 @@ static enum shoal_err take_rerank(struct json_reader *r, struct json_value v, vo
     return SHOAL_OK;
 }
 
+/* Clients of 0.6 call the query `text`, also while their cluster is upgraded. A table begins with
+ * these two keys, and its schema leaves out the first. */
+#define QUERY_KEYS(s, member)                                             \
+    { JSON_FIELD("text", s, member), .take = take_text },                 \
+    {                                                                     \
+        JSON_FIELD("query", s, member),                                   \
+            .take = take_text, .alias = true,                             \
+            .description = "What to look for: a question, or some words." \
+    }
+#define QUERY_TYPE(s, list)                                                                  \
+    .size = sizeof(s), .keys = (list) + 1, .keys_len = sizeof(list) / sizeof((list)[0]) - 1, \
+    .required = JSON_NAMES("query")
+
 static const struct json_key search_keys[] = {
-    { JSON_FIELD("text", struct passages_query, text), .take = take_text,
-      .description = "The search text. It is required." },
+    QUERY_KEYS(struct passages_query, text),
     { JSON_FIELD("limit", struct passages_query, limit), .take = take_limit, .min = 1,
-      .max = PASSAGES_MAX, .description = "How many passages are returned; 5 by default." },
+      .max = HIT_LIST_MAX, .description = "How many passages are returned; 5 by default." },
     { JSON_FIELD_OPT("per_document", struct passages_query, per_document), .min = 1,
-      .max = PASSAGES_MAX, .description = "At most so many passages of each document." },
-    { REQUEST_FILTER("filter", struct passages_query, filter) },
+      .max = HIT_LIST_MAX, .description = "At most so many passages of each document." },
     { JSON_BY("rerank", take_rerank), .type = &json_bool_type,
       .description = "With `true` the reranker always reads, and with `false` never. By default it "
                      "reads if it could change the first passage." },
+    { REQUEST_FILTER("filter", struct passages_query, filter) },
     { DEPTH_KEY(struct passages_query, tuning.rerank_depth) },
     { WEIGHTS_KEY(struct passages_query, tuning) },
     { RECENCY_KEY(struct passages_query, tuning.recency) },
@@ -174,14 +185,20 @@ static enum shoal_err take_search(struct json_reader *r, struct json_value body,
 {
     return json_kind(body) == JSON_OBJECT
                ? JSON_READ_CLOSED(r, body, search_keys, out)
-               : err_set(r->why, SHOAL_EPARSE, "the body must be an object with a \"text\"");
+               : err_set(r->why, SHOAL_EPARSE, "the body must be an object with a \"query\"");
 }
 
-static const struct json_type search_type = {
-    JSON_OBJECT_TYPE(struct passages_query, search_keys),
-    .defaults = &(const struct passages_query){ .limit = PASSAGES_DEFAULT, .skips_parts = true },
-    .take = take_search,
-};
+static const struct passages_query search_defaults = { .limit = PASSAGES_DEFAULT,
+                                                       .skips_parts = true };
+static const struct json_type search_type = { QUERY_TYPE(struct passages_query, search_keys),
+                                              .defaults = &search_defaults, .take = take_search };
+/* An address has room for the keys from `query` to `rerank`. */
+static const struct json_type search_by_address_type = { .size = sizeof(struct passages_query),
+                                                         .keys = search_keys + 1,
+                                                         .keys_len = 4,
+                                                         .required = JSON_NAMES("query"),
+                                                         .defaults = &search_defaults,
+                                                         .take = take_search };
 
 static enum shoal_err search_passages(struct call *call, const void *request, void *reply)
 {
@@ -199,15 +216,12 @@ static enum shoal_err search_passages(struct call *call, const void *request, vo
     TRY(q->takes_any_field ? SHOAL_OK : known_fields_check(call, q->filter));
     TRY(known_fields_check_recency(call, &q->tuning.recency));
     backlog_enter(call->gateway);
-    const enum shoal_err rc = per_document_find(call->gateway, call->part, &call->ctx, &wide, found,
-                                                &call->why);
+    const enum shoal_err rc = hit_list_find(call->gateway, call->part, &call->ctx, &wide, found,
+                                            &call->why);
     backlog_leave(call->gateway);
     TRY(rc);
     if (found->len == 0 || found->list[0].relevance < MISS_RELEVANCE) {
         TRY(source_left_out_warn(call, LEFT_OUT_ALL));
-    }
-    if (q->highlights) {
-        TRY(excerpt_choose_all(q->text, found, call->arena));
     }
     char note[BACKLOG_NOTE_MAX];
     call->coverage = coverage_of(call->part, call->ctx.partial);
@@ -229,7 +243,15 @@ const struct handler search_passages_handler = {
     .reply = &passages_type,
     .in_collection = true,
     .run = search_passages,
-    .example = "{\"text\": \"opening hours\", \"limit\": 3}",
+    .example = "{\"query\": \"opening hours\", \"limit\": 3}",
+};
+
+const struct handler get_passages_handler = {
+    .summary = "Finds passages like the POST of this path, by a query in the address.",
+    .request = &search_by_address_type,
+    .reply = &passages_type,
+    .in_collection = true,
+    .run = search_passages,
 };
 
 /* --- get_context ------------------------------------------------------------------------------ */
@@ -241,8 +263,7 @@ struct context_request {
 };
 
 static const struct json_key context_keys[] = {
-    { JSON_FIELD("text", struct context_request, search.text), .required = true,
-      .description = "The question or search text." },
+    QUERY_KEYS(struct context_request, search.text),
     { JSON_FIELD("max_tokens", struct context_request, max_tokens), .min = 1,
       .max = CONTEXT_TOKENS_MAX, .if_empty = JSON_LEFT_OUT,
       .description = "The budget; 2,000 by default." },
@@ -268,7 +289,7 @@ static enum shoal_err take_context(struct json_reader *r, struct json_value body
 }
 
 static const struct json_type context_request_type = {
-    JSON_OBJECT_TYPE(struct context_request, context_keys),
+    QUERY_TYPE(struct context_request, context_keys),
     .defaults = &(const struct context_request){ .search.skips_parts = true,
                                                  .max_tokens = CONTEXT_TOKENS_DEFAULT },
     .take = take_context,
@@ -343,7 +364,7 @@ const struct handler get_context_handler = {
     .reply = &context_reply_type,
     .in_collection = true,
     .run = get_context,
-    .example = "{\"text\": \"When does the harbour open?\", \"max_tokens\": 1000}",
+    .example = "{\"query\": \"When does the harbour open?\", \"max_tokens\": 1000}",
 };
 
 /* --- a question from any front ---------------------------------------------------------------- */

@@ -140,6 +140,7 @@ void tool_text_hits(const struct tool_text *t)
                                 t->out,        .tokens_max = given > used ? given - used : 0 };
     const enum shoal_err rc = context_add_hits(
         c, found->list, found->len, q->is_unlimited ? CONTEXT_HITS_FIRST : q->limit, c->tokens_max);
+    c->left_out += found->all_len - found->len;
     if (c->left_out > 0 || c->has_cut) {
         buf_printf(t->out, "[%zu more: raise max_tokens]\n", c->left_out + c->has_cut);
     }
