@@ -7,7 +7,7 @@
 
 extern const struct module_rows rag_operations[];
 
-route_fn rest_create_documents, rest_put_file, rest_get_file, rest_get_page, rest_mcp,
-    rest_openai_chunks, rest_by_query, rest_upload_file, rest_read_upload;
+route_fn rest_create_documents, rest_store_documents, rest_store_file, rest_put_file, rest_get_file,
+    rest_get_page, rest_mcp, rest_openai_chunks, rest_upload_file, rest_read_upload;
 
 #endif

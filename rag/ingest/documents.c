@@ -17,7 +17,6 @@
 #include "rag/parts.h"
 #include "rag/retrieve/passages.h"
 #include "rag/retrieve/word_index.h"
-#include "server/directory/directory_version.h"
 #include "server/gateway/gateway_config.h"
 
 #include <inttypes.h>
@@ -256,16 +255,10 @@ static enum shoal_err index_heads(struct gateway *g, struct slice name,
     return query_write(c, ctx, &op, SHARD_VISIBLE, &written, why);
 }
 
-enum shoal_err documents_create(struct gateway *g, struct slice name,
-                                const struct collection_settings *settings,
-                                const struct query_context *ctx, struct errbuf *why)
+enum shoal_err documents_index(struct gateway *g, struct slice name,
+                               const struct query_context *ctx, struct errbuf *why)
 {
     struct errbuf trouble = { 0 };
-    if (embedder_kind_of(settings->embedder) != EMBEDDER_OF_SERVER) {
-        TRY(directory_require(gateway_parts(g)->directory, CLUSTER_0_7,
-                              "a collection without an embedder of the server", why));
-    }
-    TRY(gateway_create_collection(g, name, settings, ctx->deadline_ns, why));
     TRY(index_heads(g, name, ctx, why));
     const enum shoal_err added = word_index_add(g, name, ctx, &trouble);
     if (added != SHOAL_OK) { /* the first question adds them */
@@ -276,4 +269,12 @@ enum shoal_err documents_create(struct gateway *g, struct slice name,
         log_info("no index of times", LOG_ERR(timed, &trouble));
     }
     return SHOAL_OK;
+}
+
+enum shoal_err documents_create(struct gateway *g, struct slice name,
+                                const struct collection_settings *settings,
+                                const struct query_context *ctx, struct errbuf *why)
+{
+    TRY(gateway_create_collection(g, name, settings, ctx->deadline_ns, why));
+    return documents_index(g, name, ctx, why);
 }

@@ -15,8 +15,12 @@
 #include "server/collection/strict_hold.h"
 #include "server/gateway/gateway.h"
 
-/* Creates a collection with the payload indexes by which documents are listed and found. The
- * settings name the embedder, and have one vector of its dimension. */
+/* Gives a new collection the payload indexes by which documents are listed and found. */
+SHOAL_MUST_CHECK enum shoal_err documents_index(struct gateway *g, struct slice name,
+                                                const struct query_context *ctx,
+                                                struct errbuf *why);
+/* Creates a collection with them. The settings name the embedder, and have one vector of its
+ * dimension. */
 SHOAL_MUST_CHECK enum shoal_err documents_create(struct gateway *g, struct slice name,
                                                  const struct collection_settings *settings,
                                                  const struct query_context *ctx,
@@ -156,9 +160,11 @@ struct document_view {
     uint32_t next_part;   /* 0: there is none */
 };
 
-/* Reads one document with the chunks of one of its parts. SHOAL_ENOTFOUND. */
+/* Reads one document with the chunks of one of its parts. `with_text` counts only if it has no
+ * other part, since a text in parts may have any size. SHOAL_ENOTFOUND. */
 SHOAL_MUST_CHECK enum shoal_err documents_show(struct strict_request r, struct slice id,
-                                               uint32_t part, struct document_view *out);
+                                               uint32_t part, bool with_text,
+                                               struct document_view *out);
 
 /* Reads the bytes of the document's file. SHOAL_ENOTFOUND: it is not stored, or they are not kept.
  */

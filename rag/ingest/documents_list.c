@@ -276,7 +276,7 @@ static enum shoal_err fetch_heads(struct strict_request r, struct slice id, uint
 }
 
 enum shoal_err documents_show(struct strict_request r, struct slice id, uint32_t part,
-                              struct document_view *out)
+                              bool with_text, struct document_view *out)
 {
     struct documents_head heads[2];
     struct query_records found;
@@ -291,6 +291,9 @@ enum shoal_err documents_show(struct strict_request r, struct slice id, uint32_t
     const struct shard_record head = { .id = heads[0].id, .payload = heads[0].payload };
     TRY_ALLOC(info);
     TRY(read_info(r.collection, &head, true, r.ctx->arena, info));
+    TRY(with_text && heads[0].parts <= 1 && info->id.data != NULL
+            ? documents_text(r, &head, &info->text)
+            : SHOAL_OK);
     *out = (struct document_view){ .info = info->id.data != NULL ? info : NULL,
                                    .next_part = part + 1 < heads[0].parts ? part + 1 : 0 };
     return read_chunks(&found, r.ctx->arena, out);

@@ -74,7 +74,7 @@ bool unfinished_copy_check(struct service *s, const struct catalog_collection *c
     if (is_marked) {
         problem_report(directory_of(s), PROBLEM_UNFINISHED_COPY, c->name, "", "%s",
                        c->shards[0].restored ? "it was saved before init_from had copied all points"
-                                             : "init_from has not copied all points yet");
+                                             : "its first write or init_from has not finished yet");
     } else {
         problem_clear(directory_of(s), PROBLEM_UNFINISHED_COPY, c->name, "");
     }
@@ -131,7 +131,7 @@ void unfinished_copy_collect(struct service *s, const struct catalog_collection 
     enum shoal_err rc = gateway_change_collection(g, copy.name, give_up, &copy, deadline_ns(s),
                                                   &why);
     if (rc == SHOAL_OK) {
-        log_warn("deleting a collection whose init_from was interrupted",
+        log_warn("deleting a collection whose first write or init_from was interrupted",
                  LOG_STR("collection", c->name));
         rc = gateway_delete_collection_if(g, copy.name, copy.first_shard, deadline_ns(s), &why);
     }

@@ -47,7 +47,8 @@ enum shoal_err gateway_await_copy(struct gateway *g, struct slice name, uint64_t
         }
         if (deadline_ns == 0 || gateway_wait_map(g, m->epoch, deadline_ns) != SHOAL_OK) {
             return err_set(why, SHOAL_EUNAVAILABLE,
-                           "init_from is still filling `%.*s`; repeat when it has finished",
+                           "a first write or init_from is still filling `%.*s`; repeat when it has "
+                           "finished",
                            (int)name.len, name.data);
         }
     }

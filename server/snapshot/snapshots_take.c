@@ -300,7 +300,9 @@ static enum shoal_err make_ready(const struct taking *t, const struct catalog_co
     TRY(settings_parse(slice_from_str(c->settings), &arena, &settings, why));
     if (settings.copier != 0 && !c->shards[0].restored) {
         return err_set(why, SHOAL_EUNAVAILABLE,
-                       "init_from is still filling `%s`; repeat when it has finished", c->name);
+                       "a first write or init_from is still filling `%s`; repeat when it has "
+                       "finished",
+                       c->name);
     }
     if (t->is_file && t->only == SNAPSHOT_WHOLE && c->shards_len > 1 && settings.embedder.len > 0) {
         move_lock_init(lock, t->s->config.directory, c->name);

@@ -323,7 +323,18 @@ STORE_FILE = {"file_id": "$UPLOAD", "attributes": {"a": 1}, "chunking_strategy":
 # These want models; $MODEL is one. The vector store $STORE has the file $UPLOAD in its batch
 # $BATCH, and $RESPONSE is stored.
 MODEL_REQUESTS = {
-    "PUT /v1/collections/{c}": ("/v1/collections/made?timeout=9", {"shard_number": 1}),
+    "PUT /v1/collections/{c}": ("/v1/collections/made?timeout=9", {"shard_number": 1},
+                                {"chunk_words": 150, "if_missing": True}),
+    "PATCH /v1/collections/{c}": ("/v1/collections/docs", {"metadata": {"a": 1}}),
+    "DELETE /v1/collections/{c}": ("/v1/collections/made?timeout=9", None),
+    "POST /v1/collections/{c}/documents": ("/v1/collections/docs/documents",
+                                           {**MANY, "create": {"chunk_words": 20}}),
+    "PUT /v1/collections/{c}/documents/{id}": ("/v1/collections/docs/documents/one",
+                                               {"text": "One sentence.", "defer": False}),
+    "PATCH /v1/collections/{c}/documents/{id}": ("/v1/collections/docs/documents/b",
+                                                 {"metadata": {"n": 3}}),
+    "DELETE /v1/collections/{c}/documents/{id}": ("/v1/collections/docs/documents/one", None),
+    "GET /v1/collections/{c}/search": ("/v1/collections/docs/search?query=one&limit=2", None),
     "PUT /v1/collections/{c}/documents": ("/v1/collections/docs/documents", MANY),
     "POST /v1/collections/{c}/documents/check": (
         "/v1/collections/docs/documents/check", {"documents": [{"id": "a", "hash": "h"}]}),
@@ -364,12 +375,13 @@ MODEL_REQUESTS = {
     "GET /v1/collections/{c}/files/{id}": ("/v1/collections/docs/files/a.pdf", None),
     "GET /v1/collections/{c}/files/{id}/pages/{page}": (
         "/v1/collections/docs/files/a.pdf/pages/1", None),
+    "DELETE /v1/collections/{c}/files/{id}": ("/v1/collections/docs/files/a.pdf", None),
     "POST /v1/collections/{c}/search": (
-        "/v1/collections/docs/search", {"text": "a sentence", "limit": 2, "rerank": True,
+        "/v1/collections/docs/search", {"query": "a sentence", "limit": 2, "rerank": True,
                                         "filter": {"must": [{"key": "document",
                                                              "match": {"value": "a"}}]}}),
     "POST /v1/collections/{c}/context": (
-        "/v1/collections/docs/context", {"text": "a sentence", "max_tokens": 200, "limit": 2}),
+        "/v1/collections/docs/context", {"query": "a sentence", "max_tokens": 200, "limit": 2}),
     "POST /v1/collections/{c}/ask": (
         "/v1/collections/docs/ask?timeout=20",
         {"question": "What is under it?", "limit": 2, "max_tokens": 3, "temperature": 0.1,

@@ -2,12 +2,15 @@
 lists of hits, and the routes that HTTP's habits expect. The embedder is a mock."""
 
 import uuid
+from collections import Counter
 from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
 from typing import Any
+from urllib.parse import quote
 
 import pytest
 from provider import Provider
-from shoald import Shoald, until
+from shoald import Shoald, acting, until
 
 KEY = "k" * 40
 OPERATOR = {"api-key": KEY}
@@ -35,18 +38,37 @@ class Client:
         assert status != 200, reply
         return f"{status} {reply['status']['error']}"
 
+    def exists(self) -> bool:
+        return bool(self.ok("GET", "/exists", root="")["exists"])
+
+    def with_key(self, key: str) -> "Client":
+        return Client(self.server, self.name, key)
+
     def ids(self, **members: Json) -> str:
         page = self.ok("POST", "/documents/list", members)
         return "".join(sorted(d["id"] for d in page["documents"]))
 
 
 @pytest.fixture(scope="module")
-def server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Shoald]:
-    with Provider(["word-embed"]) as model:
-        args = ["--provider", f"{model.url},embedder=word-embed", "--api-key", KEY]
-        with Shoald(tmp_path_factory.mktemp("conveniences") / "data", args=args) as running:
-            until(lambda: Client(running, "first").call("PUT", "", {})[0] == 200)
-            yield running
+def model() -> Iterator[Provider]:
+    with Provider(["word-embed"]) as running:
+        yield running
+
+
+@pytest.fixture(scope="module")
+def server(tmp_path_factory: pytest.TempPathFactory, model: Provider) -> Iterator[Shoald]:
+    args = ["--provider", f"{model.url},embedder=word-embed", "--api-key", KEY, "--zone", "eu"]
+    with Shoald(tmp_path_factory.mktemp("conveniences") / "data", args=args) as running:
+        until(lambda: Client(running, "first").call("PUT", "", {})[0] == 200)
+        yield running
+
+
+@pytest.fixture
+def new(server: Shoald) -> Iterator[Client]:
+    """Its collection does not exist."""
+    made = Client(server)
+    yield made
+    made.call("DELETE", "")
 
 
 # --- short filters -------------------------------------------------------------------------------
@@ -102,10 +124,10 @@ MISTAKES: list[tuple[Json, str]] = [
     ({"$not": [{"year": 1}]}, "$not: a field is expected, or $and, $or or $nor"),
     ({"$or": {"year": 1}}, "$or: a list of filters is expected"),
     ({"$or": [None]}, "an object is expected"),
-    ({"$and": []}, "matches everything"),
-    ({"$nor": []}, "matches everything"),
-    ({"$and": [{"must": []}]}, "matches everything"),
-    ({"author": {"$nin": []}}, "matches everything"),
+    ({"$and": []}, "must have a condition"),
+    ({"$nor": []}, "must have a condition"),
+    ({"$and": [{"must": []}]}, "must have a condition"),
+    ({"author": {"$nin": []}}, "must have a condition"),
 ]
 
 
@@ -130,7 +152,7 @@ def points(server: Shoald) -> Client:
 def test_short_filters_select_documents_and_points_alike(books: Client, points: Client) -> None:
     for short, expected in FILTERS:
         assert books.ids(filter=short) == expected, short
-        hits = books.ok("POST", "/search", {"text": "book", "filter": short})["passages"]
+        hits = books.ok("POST", "/search", {"query": "book", "filter": short})["passages"]
         assert "".join(sorted(hit["document"] for hit in hits)) == expected, short
         found = points.ok("POST", "/points/scroll", {"filter": short}, root="")["points"]
         assert "".join(chr(p["id"]) for p in found) == expected, short
@@ -159,3 +181,268 @@ def test_the_depth_of_a_short_filter_is_bounded(books: Client) -> None:
         deep = {"$or": [deep]}
     assert books.ids(filter=deep) == "a"
     assert "deeper than 32" in books.refusal("POST", "/documents/list", {"filter": {"$or": [deep]}})
+
+
+# --- creation ------------------------------------------------------------------------------------
+
+ONE = {"documents": [{"id": "a", "text": "The harbour opens at six."}]}
+
+
+def key_of(server: Shoald, tenant: Json = None, **members: Json) -> str:
+    path = f"/v1/tenants/t{uuid.uuid4().hex}"
+    server.ok("PUT", path, tenant or {}, headers=OPERATOR)
+    return str(server.ok("POST", f"{path}/keys", members, headers=OPERATOR)["key"])
+
+
+@pytest.mark.parametrize(
+    ("method", "path", "body"),
+    [
+        ("PUT", "/documents", ONE),
+        ("POST", "/documents", {**ONE, "defer": True}),
+        ("PUT", "/documents/a", {"text": "The harbour opens at six.", "readers": ["user:ann"]}),
+        ("PUT", "/files/a", b"The harbour opens at six."),
+        ("POST", "/documents/mirror", {**ONE, "set": "all"}),
+    ],
+)
+def test_the_first_write_makes_the_collection(
+    new: Client, method: str, path: str, body: Json
+) -> None:
+    new.ok(method, path, body)
+    assert [hit["document"] for hit in new.ok("GET", "/search?query=harbour")["passages"]] == ["a"]
+    assert {"chunk", "text"} <= new.ok("GET", "", root="")["payload_schema"].keys()
+
+
+@pytest.mark.parametrize(
+    ("members", "embedder", "dimensions"),
+    [
+        ({"embedder": "none"}, "none", None),
+        ({"create": {"embedder": "none"}}, "none", None),
+        ({"vector": [1, 2, 3]}, "caller:unnamed", 3),
+        ({"vector": [1, 2], "embedder": "caller:own"}, "caller:own", 2),
+        ({"vector": [1, 2], "create": {"embedder": "caller:own"}}, "caller:own", 2),
+    ],
+)
+def test_the_first_write_names_the_embedder(
+    new: Client, members: Json, embedder: str, dimensions: int | None
+) -> None:
+    new.ok("PUT", "/documents/a", {"text": "Words.", **members})
+    described = new.ok("GET", "")
+    assert (described["embedder"], described.get("dimensions")) == (embedder, dimensions)
+
+
+def test_the_first_write_has_settings_and_a_shard_key(new: Client) -> None:
+    new.ok("PUT", "/documents", {**ONE, "shard_key": "eu", "create": {"chunk_words": 20}})
+    new.ok("PUT", "/documents", {**ONE, "shard_key": "eu", "create": {"chunk_words": 30}})
+    settings = new.ok("GET", "")["settings"]
+    assert (settings["chunk_words"], settings["sharding_method"]) == (20, "custom")
+    assert new.ok("GET", "/shards", root="") == {"shard_keys": [{"key": "eu"}]}
+    assert new.ok("DELETE", "/documents/a?shard_key=eu") == {"deleted": 1}
+
+
+@pytest.mark.parametrize(
+    ("status", "body"),
+    [
+        (400, {"documents": [{"id": "a", "txet": "Misspelt."}]}),
+        (422, {"documents": [{"id": "a", "text": " "}]}),
+        (409, {"documents": [{"id": "a", "text": "Words.", "if_version": 7}]}),
+        (404, {**ONE, "create": False}),
+        (400, {**ONE, "create": "yes"}),
+        (422, {**ONE, "create": {"chunk_words": 1}}),
+        (404, {**ONE, "embedder": "caller:own"}),
+    ],
+)
+def test_a_refused_write_leaves_no_collection(new: Client, status: int, body: Json) -> None:
+    assert new.call("PUT", "/documents", body)[0] == status
+    assert not new.exists()
+
+
+def test_racing_writers_lose_nothing_to_those_that_are_refused(server: Shoald) -> None:
+    def write(to: Client, id: str) -> int:
+        document = {"id": id, "text": "Words.", "if_version": 0 if id.islower() else 7}
+        return int(to.call("PUT", "/documents", {"documents": [document], "embedder": "none"})[0])
+
+    ids = "ABCaDbEcFdGeHf"
+    with ThreadPoolExecutor(len(ids)) as pool:
+        for _ in range(5):
+            new = Client(server)
+            statuses = list(pool.map(write, [new] * len(ids), ids))
+            assert statuses == [200 if id.islower() else 409 for id in ids]
+            assert new.ids() == "abcdef"
+            new.ok("DELETE", "")
+
+
+def test_only_a_key_that_manages_makes_a_collection(server: Shoald, new: Client) -> None:
+    writer = key_of(server, access="write", all_points=True)
+    elsewhere = key_of(server, access="manage", all_points=True, collections=["other"])
+    for key in (writer, acting(writer, tenant="ada"), key_of(server, access="write")):
+        refusal = new.with_key(key).refusal("PUT", "/documents", ONE)
+        assert refusal.startswith("403 ")
+        assert "does not exist, and this key may not create it" in refusal
+    assert new.with_key(elsewhere).refusal("PUT", "/documents", ONE).startswith("403 ")
+    assert not new.exists()
+    manager = key_of(server, access="manage", all_points=True)
+    ada, bob = (new.with_key(acting(manager, tenant=name)) for name in ("ada", "bob"))
+    ada.ok("PUT", "/documents", ONE)
+    assert (ada.ids(), bob.ids()) == ("a", "")
+    assert [c.ok("GET", "")["documents"] for c in (new, ada, bob)] == [1, 1, 0]
+    assert bob.call("DELETE", "/documents/a")[0] == 404
+    assert "name the tenant" in new.refusal("DELETE", "/documents/a")
+    assert bob.call("DELETE", "")[0] == 403
+
+
+def test_a_write_over_the_quota_leaves_no_collection(server: Shoald, new: Client) -> None:
+    limits = {"limits": "room=stored_bytes:99"}
+    server.ok("PUT", "/v1/tenants/small", limits, headers=OPERATOR)
+    key = acting(KEY, tenant="small")
+    many = {"documents": [{"id": id, "text": f"Words {id}."} for id in "abc"]}
+    assert "room" in new.with_key(key).refusal("PUT", "/documents", many)
+    assert not new.exists()
+
+
+def test_the_first_write_keeps_to_the_zones_of_the_tenant(server: Shoald, new: Client) -> None:
+    tenant = new.with_key(key_of(server, {"zones": ["eu"]}, access="manage", all_points=True))
+    elsewhere = {**ONE, "embedder": "none", "create": {"zones": ["us"]}}
+    assert tenant.refusal("PUT", "/documents", elsewhere).startswith("403 ")
+    tenant.ok("PUT", "/documents", {**ONE, "embedder": "none"})
+    assert new.ok("GET", "")["settings"]["zones"] == ["eu"]
+
+
+def test_if_missing_accepts_only_the_same_settings(new: Client) -> None:
+    given = {"chunk_words": 20, "metadata": {"a": 1, "b": 2}}
+    assert new.ok("PUT", "", {**given, "if_missing": True}) is True
+    assert new.refusal("PUT", "", given).startswith("409 ")
+    for same in (
+        {},
+        {"metadata": {"b": 2, "a": 1}, "chunk_words": 20, "embedder": "word-embed"},
+        {"shard_number": 1, "local_only": False, "keep_originals": True, "hnsw_config": {"m": 16}},
+    ):
+        assert new.ok("PUT", "", {**same, "if_missing": True}) is False
+    for other, said in (
+        ({"chunk_words": 30}, "`chunk_words` is 20, not 30"),
+        ({"shard_number": 2}, "`shard_number` is 1, not 2"),
+        ({"metadata": {"c": 3}}, "`c` is null, not 3"),
+        ({"local_only": True}, "`local_only` is false, not true"),
+        ({"embedder": "none"}, '`embedder` is "word-embed", not "none"'),
+        ({"embedder": "unheard-of"}, "`embedder`"),
+        ({"dimensions": 3}, "dimensions"),
+    ):
+        refusal = new.refusal("PUT", "", {**other, "if_missing": True})
+        assert refusal.startswith("409 ")
+        assert said in refusal
+
+
+def test_if_missing_serves_collections_of_points_and_a_race(new: Client) -> None:
+    def create(size: int = 4, name: str = "v") -> Json:
+        body = {"vectors": {name: {"size": size, "distance": "Dot"}}, "if_missing": True}
+        status, reply = new.call("PUT", "", body)
+        return reply["result"] if status == 200 else reply["status"]["error"]
+
+    with ThreadPoolExecutor(6) as pool:
+        assert sorted(pool.map(create, [4] * 6)) == [False] * 5 + [True]
+    assert "`size` is 4, not 5" in create(size=5)
+    assert "other names" in create(name="w")
+    assert "embedder" not in new.ok("GET", "")
+
+
+def test_a_missing_collection_is_told_with_those_that_the_key_may_use(server: Shoald) -> None:
+    key = key_of(server, access="read", all_points=True, collections=["fir*", "none"])
+    refusal = Client(server, "firts", key).refusal("POST", "/search", {"query": "a"})
+    assert refusal.endswith("doesn't exist! The collections are: first.")
+    listed = server.ok("GET", "/v1/collections", headers={"api-key": key})
+    assert listed == {"collections": [{"name": "first"}]}
+
+
+# --- long lists of hits --------------------------------------------------------------------------
+
+
+@pytest.fixture(scope="module")
+def many(server: Shoald) -> Client:
+    """Has 1,100 passages. Two documents have 100 each, and fit best."""
+    made = Client(server)
+    rule = "The harbour keeps rule {} of part {}, and it holds on each and every day."
+    long = [
+        {"id": f"long/{d}", "text": "\n\n".join(rule.format(i, d) for i in range(100))}
+        for d in range(2)
+    ]
+    short = [{"id": f"short/{i}", "text": f"A harbour {i} of {i % 7}."} for i in range(900)]
+    made.ok("PUT", "/documents", {"documents": long + short, "create": {"chunk_words": 16}})
+    assert made.ok("GET", "")["passages"] == 1100
+    return made
+
+
+def hits(of: Client, **members: Json) -> list[Json]:
+    return list(of.ok("POST", "/search", {"query": "harbour keeps rule", **members})["passages"])
+
+
+@pytest.mark.parametrize("per_document", [None, 1, 70])
+def test_a_short_list_of_hits_begins_a_long_one(many: Client, per_document: int | None) -> None:
+    found = hits(many, limit=1000, per_document=per_document)
+    ids = [hit["id"] for hit in found]
+    assert len(ids) == len(set(ids)) == (902 if per_document == 1 else 1000)
+    assert [hit["number"] for hit in found] == list(range(1, len(ids) + 1))
+    relevance = [hit["relevance"] for hit in found]
+    assert relevance == sorted(relevance, reverse=True)
+    assert max(Counter(hit["document"] for hit in found).values()) == (per_document or 100)
+    for limit in (5, 64, 65, 200):
+        assert [h["id"] for h in hits(many, limit=limit, per_document=per_document)] == ids[:limit]
+
+
+def test_a_long_list_embeds_once_and_has_a_limit(many: Client, model: Provider) -> None:
+    before = len(model.requests)
+    found = hits(many, query="rule of a new part", limit=300, highlight=True)
+    assert sum("a new part" in str(request) for request in model.requests[before:]) == 1
+    assert len(found) == 300
+    assert all("excerpt" in hit for hit in found)
+    refusal = many.refusal("POST", "/search", {"query": "a", "limit": 1001})
+    assert refusal.startswith("422 ")
+    assert "from 1 to 1000" in refusal
+
+
+def test_the_query_keeps_its_former_name(books: Client) -> None:
+    for path in ("/search", "/context"):
+        new, old = (books.ok("POST", path, {name: "book"}) for name in ("query", "text"))
+        assert new["passages"] == old["passages"] != []
+        assert "twice" in books.refusal("POST", path, {"query": "book", "text": "other"})
+    assert len(books.ok("GET", "/search?query=2020&limit=2&rerank=false")["passages"]) == 2
+
+
+# --- habits of HTTP ------------------------------------------------------------------------------
+
+
+@pytest.mark.parametrize("id", ["list", "a/b//c.md", "ü 100%?#+&.txt", "x/pages/1", "..", "a/"])
+def test_one_document_is_stored_read_changed_and_deleted(new: Client, id: str) -> None:
+    path = "/documents/" + quote(id, safe="")
+    text = "# Hours\n\nThe *harbour* opens\nat six."
+    first = new.ok("PUT", path, {"text": text, "type": "text/markdown", "metadata": {"a": 1}})
+    assert (first["id"], first["status"]) == (id, "added")
+    second = new.ok("PATCH", path, {"id": id, "metadata": {"b": 2}})
+    got = new.ok("GET", path)
+    assert (got["id"], got["text"], got["metadata"]) == (id, text, {"a": 1, "b": 2})
+    assert new.refusal("DELETE", f"{path}?if_version={first['version']}").startswith("409 ")
+    assert new.ok("DELETE", f"{path}?if_version={second['version']}") == {"deleted": 1}
+    for method, body in (("GET", None), ("DELETE", None), ("PATCH", {"title": "A"})):
+        assert new.refusal(method, path, body).startswith("404 ")
+
+
+def test_slashes_need_no_escape_and_mistakes_change_nothing(new: Client) -> None:
+    new.ok("PUT", "/files/notes/2024/plan.txt", b"A plan.")
+    assert new.ok("GET", "/documents/notes/2024/plan.txt")["text"] == "A plan."
+    for query in ("if_version=", "if_version=x", "if_verison=1", "id=other", "all=true"):
+        assert new.refusal("DELETE", f"/files/notes/2024/plan.txt?{query}").startswith("400 ")
+    assert "differs" in new.refusal("PUT", "/documents/a", {"id": "b", "text": "Words."})
+    assert "UTF-8" in new.refusal("PUT", "/documents/%FF", {"text": "Words."})
+    assert new.ok("DELETE", "/files/notes/2024/plan.txt") == {"deleted": 1}
+    assert new.ids() == ""
+
+
+def test_a_collection_is_described_changed_and_deleted(new: Client) -> None:
+    new.ok("PUT", "/documents", ONE)
+    new.ok("PATCH", "", {"metadata": {"owner": "Ann"}})
+    described = new.ok("GET", "")
+    expected = {"name": new.name, "embedder": "word-embed", "documents": 1, "passages": 1}
+    assert described.items() >= expected.items()
+    assert described["dimensions"] == described["settings"]["vectors"]["size"]
+    assert described["settings"]["metadata"] == {"owner": "Ann"}
+    assert described["settings"]["chunk_words"] == 150
+    assert new.ok("DELETE", "") is True
+    assert [new.call(method, "")[0] for method in ("GET", "DELETE")] == [404, 404]

@@ -156,6 +156,15 @@ def update(c: Cell) -> None:
     c.client.ok("POST", f"{DOCUMENTS}/update", {"documents": [{"id": c.name, "text": c.text}]})
 
 
+def put_alone(c: Cell) -> None:
+    c.client.ok("PUT", f"{DOCUMENTS}/{c.name}", {"text": c.text})
+
+
+def update_alone(c: Cell) -> None:
+    c.put(text="The rake is kept elsewhere.")
+    c.client.ok("PATCH", f"{DOCUMENTS}/{c.name}", {"text": c.text})
+
+
 def ingest(c: Cell) -> None:
     assert not c.ingest(c.text)
 
@@ -211,7 +220,7 @@ def vector_store(c: Cell) -> None:
 
 Way = Callable[[Cell], None]
 OF_DOCUMENTS: list[Way] = [rewrite, rewrite_later, blank, empty, parts, unfinished_parts, data,
-                           file_upload, metadata, update]
+                           file_upload, metadata, update, put_alone, update_alone]
 OF_FOLDERS: list[Way] = [ingest, emptied_file]
 OF_POINTS: list[Way] = [upsert, upsert_columns, set_payload, overwrite, overwrite_by_filter, clear,
                         batch]

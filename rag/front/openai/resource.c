@@ -18,32 +18,6 @@
 
 /* --- requests --------------------------------------------------------------------------------- */
 
-/* The request of a GET stands in its query. */
-enum shoal_err rest_by_query(struct rest_call *call)
-{
-    struct json_writer w;
-    SCOPED(buf_release) struct buf text = buf_make(call->base.arena->max);
-    struct json_value query;
-    void *request = NULL;
-    json_writer_init(&w, &text);
-    json_begin_object(&w);
-    for (size_t i = 0; i < call->req->args_len; i++) {
-        const struct http_field *argument = &call->req->args[i];
-        uint64_t number = 0;
-        json_key_slice(&w, argument->name);
-        if (rest_read_number(argument->value, UINT32_MAX, &number)) {
-            json_put_u64(&w, number);
-        } else {
-            json_put_string(&w, argument->value);
-        }
-    }
-    json_end_object(&w);
-    TRY(text.failed);
-    TRY(request_parse(&call->base, buf_slice(&text), &query));
-    TRY(request_read(&call->base, call->base.operation->handler, &query, &request));
-    return rest_reply(call, request);
-}
-
 enum shoal_err resource_take_nested(struct json_reader *r, struct json_value v, void *out)
 {
     return json_read_closed(r, v, r->key->type->keys, r->key->type->keys_len, out);

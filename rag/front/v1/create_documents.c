@@ -1,17 +1,27 @@
 /* The route that creates a collection for documents, whose settings are in Qdrant's dialect. */
+#include "rag/front/v1/create_documents.h"
+
 #include "base/log.h"
 #include "base/scope.h"
 #include "models/routing/document_embedder.h"
 #include "rag/front/routes.h"
+#include "rag/front/v1/stored_settings.h"
 #include "rag/given_vectors.h"
+#include "rag/ingest/documents.h"
 #include "rag/parts.h"
 #include "rag/service/inference/models.h"
 #include "server/catalog/zones_json.h"
+#include "server/directory/directory_version.h"
+#include "server/front/http/call.h"
+#include "server/front/qdrant/collections.h"
+#include "server/front/qdrant/schemas.h"
 #include "server/front/qdrant/settings.h"
-#include "server/front/v1/typed.h"
 #include "server/gateway/gateway_config.h"
+#include "server/gateway/gateway_fence.h"
 #include "server/service/call_zones.h"
-#include "server/service/points/collection_copy.h"
+#include "server/service/request.h"
+
+#include <inttypes.h>
 
 /* Returns whether the model's fingerprint is known without asking it. */
 static bool recall_fingerprint(const struct served_model *model, struct embedder_fingerprint *out)
@@ -87,38 +97,181 @@ static enum shoal_err keep_prefixes(struct call *call, struct served_model *mode
                                           slice_from_str(p->passage), call->arena);
 }
 
-enum shoal_err rest_create_documents(struct rest_call *call)
+enum shoal_err create_documents_read(struct call *call, struct json_value body,
+                                     struct collection_settings *out)
 {
-    struct errbuf *why = &call->base.why;
-    struct json_value body;
+    struct errbuf *why = &call->why;
     struct json_value v;
     struct slice name = { NULL, 0 }; /* the default embedder */
     struct served_model model;
     struct embedder_fingerprint fingerprint;
-    struct collection_settings settings;
-    TRY(rest_body_or_empty(call, &body));
-    if (json_kind(body) != JSON_OBJECT) {
-        return err_set(why, SHOAL_EINVAL, "the body must be an object");
-    }
     if (json_given(body, "embedder", &v) && !json_string(v, &name)) {
         return err_set(why, SHOAL_EINVAL, "embedder: must be the name of a model");
     }
-    if (json_given(body, "init_from", &v)) {
-        return rest_create_collection(call); /* The embedder is the source's, and need not run. */
-    }
-    TRY(find_embedder(&call->base, body, name, &model, &fingerprint));
+    TRY(find_embedder(call, body, name, &model, &fingerprint));
     if (json_get(body, "vectors", &v)) {
         return err_set(why, SHOAL_EINVAL,
                        "vectors: a collection of documents takes those of its embedder");
     }
+    if (embedder_kind_of(name) != EMBEDDER_OF_SERVER) {
+        TRY(directory_require(call_directory(call), CLUSTER_0_7,
+                              "a collection without an embedder of the server", why));
+    }
     /* The collection keeps the embedder's name, since another may become the default. */
-    TRY(rest_settings_read_for_embedder(body, model.name, model.dim, call->base.arena, &settings,
-                                        why));
-    TRY(call_zones_settle_new(&call->base, &settings));
-    TRY(models_warn_of_alias(&call->base, call_collection_name(&call->base)));
-    TRY(rest_settings_tell(&call->base, &settings, call->base.arena));
-    TRY(keep_prefixes(&call->base, &model, &settings));
-    TRY(settings_default_embedder_text(&settings, offsetof(struct embedder_settings, fingerprint),
-                                       slice_from_str(fingerprint.text), call->base.arena));
-    return rest_reply(call, &settings);
+    const char *kept = arena_strndup(call->arena, model.name, strlen(model.name));
+    TRY_ALLOC(kept);
+    TRY(rest_settings_read_for_embedder(body, kept, model.dim, call->arena, out, why));
+    TRY(call_zones_settle_new(call, out));
+    TRY(models_warn_of_alias(call, call_collection_name(call)));
+    TRY(rest_settings_tell(call, out, call->arena));
+    TRY(keep_prefixes(call, &model, out));
+    return settings_default_embedder_text(out, offsetof(struct embedder_settings, fingerprint),
+                                          slice_from_str(fingerprint.text), call->arena);
+}
+
+static enum shoal_err create(struct call *call, struct json_value body)
+{
+    struct json_value v;
+    struct collection_settings settings;
+    const bool is_for_points = json_given(body, "vectors", &v) && !json_given(body, "embedder", &v);
+    if (is_for_points || json_given(body, "init_from", &v)) {
+        return rest_create_as_given(call, body); /* A copy's embedder need not run. */
+    }
+    TRY(create_documents_read(call, body, &settings));
+    return documents_create(call->gateway, call->names[0], &settings, &call->ctx, &call->why);
+}
+
+/* --- if it is missing ------------------------------------------------------------------------- */
+
+static enum shoal_err find_filled(struct call *call, const struct catalog_collection **out)
+{
+    TRY(gateway_await_copy(call->gateway, call->names[0], call->ctx.deadline_ns, &call->why));
+    const struct catalog_map *m = call_map(call);
+    TRY_ALLOC(m);
+    *out = catalog_map_resolve(m, call->names[0]);
+    return SHOAL_OK;
+}
+
+/* Another gateway may have made it a moment ago. One that is made while it is looked for is not
+ * filled yet. */
+enum shoal_err create_documents_find(struct call *call, const struct catalog_collection **out)
+{
+    TRY(find_filled(call, out));
+    if (*out == NULL) {
+        TRY(directory_confirm(call_directory(call), call->ctx.deadline_ns, &call->why));
+        TRY(find_filled(call, out));
+    }
+    while (*out != NULL && gateway_await_copy(call->gateway, call->names[0], 0, NULL) != SHOAL_OK) {
+        TRY(find_filled(call, out));
+    }
+    return SHOAL_OK;
+}
+
+static enum shoal_err omit(struct call *call, const char *name, struct json_value *object)
+{
+    SCOPED(buf_release) struct buf text = buf_make(call->arena->max);
+    struct json_writer w;
+    struct json_value v;
+    struct slice key;
+    if (!json_get(*object, name, &v)) {
+        return SHOAL_OK;
+    }
+    json_writer_init(&w, &text);
+    json_begin_object(&w);
+    for (struct json_iter it = json_iter(*object); json_next(&it, &key, &v);) {
+        if (!slice_is(key, name)) {
+            json_key_slice(&w, key);
+            json_put_value(&w, v);
+        }
+    }
+    json_end_object(&w);
+    TRY(text.failed);
+    return request_parse(call, buf_slice(&text), object);
+}
+
+/* No model is asked, unless the body has another name for one. */
+static enum shoal_err check_existing(struct call *call, const struct catalog_collection *c,
+                                     struct json_value body)
+{
+    struct collection_settings stored;
+    struct collection_settings asked;
+    struct served_model model;
+    struct json_value named = body;
+    struct json_value dimensions;
+    uint64_t dim = 0;
+    TRY(omit(call, "dimensions", &named));
+    TRY(rest_settings_read(named, call->arena, &asked, &call->why));
+    TRY(stored_settings_read(call, c, &stored));
+    if (asked.embedder.len > 0 && embedder_kind_of(asked.embedder) == EMBEDDER_OF_SERVER &&
+        !slice_equal(asked.embedder, stored.embedder) &&
+        find_embedder(call, named, asked.embedder, &model, &(struct embedder_fingerprint){ 0 }) ==
+            SHOAL_OK) {
+        asked.embedder = slice_from_str(model.name);
+    }
+    err_clear(&call->why); /* A name that means no model differs as well. */
+    TRY(stored_settings_check(call, c, &asked));
+    const uint64_t has = stored.vectors.len > 0 ? stored.vectors.list[0].settings->dim : 0;
+    return !json_given(body, "dimensions", &dimensions) ||
+                   (json_u64(dimensions, &dim) && dim == has)
+               ? SHOAL_OK
+               : err_set(&call->why, SHOAL_EEXISTS,
+                         "the collection `%s` exists with other settings: it has %" PRIu64
+                         " dimensions",
+                         c->name, has);
+}
+
+static enum shoal_err create_if_missing(struct call *call, struct json_value body, bool *is_made)
+{
+    for (;;) {
+        const struct catalog_collection *found = NULL;
+        TRY(create_documents_find(call, &found));
+        if (found != NULL) {
+            *is_made = false;
+            return check_existing(call, found, body);
+        }
+        const enum shoal_err rc = create(call, body);
+        if (rc != SHOAL_EEXISTS) {
+            return rc;
+        }
+        err_clear(&call->why);
+    }
+}
+
+/* --- the route -------------------------------------------------------------------------------- */
+
+static const struct json_type body_type = {
+    JSON_MEMBERS({ JSON_FIELD_BY(NULL, qdrant_documents_settings_type) },
+                 { JSON_FIELD_BY_OPT("vectors", qdrant_vectors_config_type),
+                   .description = "Makes it a collection of points, without an embedder." },
+                 { JSON_FIELD_BY_OPT("if_missing", json_bool_type),
+                   .description = "With `true`, an existing collection is no error if it has the "
+                                  "settings that are named. The result is then `false`." }),
+};
+
+const struct handler create_documents_handler = {
+    .summary = "Creates a collection for documents, with the vectors of an embedder.",
+    .request = &body_type,
+    .reply = &json_bool_type,
+    .body_is_optional = true,
+    .example = "{}",
+};
+
+enum shoal_err rest_create_documents(struct rest_call *call)
+{
+    struct call *base = &call->base;
+    struct json_value body;
+    struct json_value v;
+    bool if_missing = false;
+    bool is_made = true;
+    TRY(rest_body_or_empty(call, &body));
+    if (json_kind(body) != JSON_OBJECT) {
+        return err_set(&base->why, SHOAL_EINVAL, "the body must be an object");
+    }
+    if (json_given(body, "if_missing", &v) && !json_bool(v, &if_missing)) {
+        return err_set(&base->why, SHOAL_EINVAL, "if_missing: must be true or false");
+    }
+    TRY(omit(base, "if_missing", &body));
+    TRY(if_missing ? create_if_missing(base, body, &is_made) : create(base, body));
+    json_put_bool(&call->w, is_made);
+    return SHOAL_OK;
 }

@@ -23,37 +23,6 @@
 
 /* --- writing ---------------------------------------------------------------------------------- */
 
-/* The settings are in Qdrant's dialect, which only the route of this operation reads. */
-static enum shoal_err refuse_settings(struct json_reader *r, struct json_value v, void *out)
-{
-    (void)v;
-    (void)out;
-    return err_set(r->why, SHOAL_EUNSUPPORTED,
-                   "settings that come by another way than their route");
-}
-
-static const struct json_type settings_type = {
-    .size = sizeof(struct collection_settings),
-    .take = refuse_settings,
-    .schema = "{\"type\":\"object\",\"properties\":{\"embedder\":{\"type\":\"string\"}},"
-              "\"additionalProperties\":true,\"description\":\"The settings of PUT "
-              "/collections/{c}, without vectors.\"}"
-};
-
-static enum shoal_err create(struct call *call, const void *request, void *reply)
-{
-    *(bool *)reply = true;
-    return documents_create(call->gateway, call->names[0], request, &call->ctx, &call->why);
-}
-
-const struct handler create_documents_handler = {
-    .summary = "Creates a collection for documents, with the vectors of an embedder.",
-    .request = &settings_type,
-    .reply = &json_bool_type,
-    .body_is_optional = true,
-    .run = create,
-};
-
 static enum shoal_err find_others(struct call *call, struct documents_request *r)
 {
     size_t found = 0;
@@ -420,7 +389,8 @@ static enum shoal_err show(struct call *call, const void *request, void *reply)
 {
     const struct show_request *r = request;
     struct document_view *view = reply;
-    const enum shoal_err rc = documents_show(call_strict(call), r->document, r->part, view);
+    const enum shoal_err rc = documents_show(call_strict(call), r->document, r->part, r->with_text,
+                                             view);
     if (rc != SHOAL_OK || r->skip >= view->chunks_len) {
         view->chunks_len = 0;
         return rc;
@@ -451,13 +421,15 @@ static enum shoal_err get_document(struct call *call, const void *request, void 
          part.value.num > DOCUMENT_PARTS_MAX)) {
         return refuse_offset(call);
     }
-    const struct show_request r = { .document = call->names[1], .part = (uint32_t)part.value.num };
+    const struct show_request r = { .document = call->names[1],
+                                    .part = (uint32_t)part.value.num,
+                                    .with_text = true };
     const enum shoal_err rc = call_collection(call, &c);
     return rc == SHOAL_OK ? show(call, &r, reply) : rc;
 }
 
 const struct handler get_document_handler = {
-    .summary = "Shows a document with the passages of one of its parts.",
+    .summary = "Shows a document with its text, and with the passages of one of its parts.",
     .reply = &document_view_type,
     .run = get_document,
 };

@@ -13,6 +13,7 @@ struct show_request {
     struct slice document;
     uint32_t part;
     uint32_t skip, limit; /* of the part's passages; a limit of 0 is none */
+    bool with_text;
 };
 
 /* Each of these reads a struct documents_request. */
@@ -24,7 +25,14 @@ extern const struct json_type documents_query_type, documents_count_type, show_r
 SHOAL_MUST_CHECK enum shoal_err documents_take_new(struct json_reader *r, struct json_value body,
                                                    struct documents_request *out);
 extern const struct json_type document_new_type;
-extern const struct handler put_documents_handler;
+/* These describe a new document and an update, both without the id. */
+extern const struct json_type document_content_type, document_changes_type;
+extern const struct handler put_documents_handler, update_documents_handler,
+    delete_documents_handler;
+
+/* The member of a write that rag/front/v1/first_write.c reads before the others. */
+extern const struct json_type documents_create_type;
+#define DOCUMENTS_CREATE_KEY JSON_FIELD_BY_OPT("create", documents_create_type)
 
 extern const struct json_type documents_stored_type, document_outcome_type,
     documents_unchanged_type;

@@ -1,5 +1,6 @@
 /* The JSON of the requests of the operations on documents. */
 #include "base/base64.h"
+#include "base/json/json_schema.h"
 #include "base/scope.h"
 #include "extract/extract.h"
 #include "query/readers.h"
@@ -292,6 +293,10 @@ const struct json_type document_new_type = { .name = "NewDocument",
                                              .required = JSON_NAMES("id"),
                                              JSON_OBJECT_TYPE(struct document_in, document_keys) };
 
+/* "id" is the first key. */
+#define WITHOUT_ID(list) .keys = (list) + 1, .keys_len = sizeof(list) / sizeof((list)[0]) - 1
+const struct json_type document_content_type = { WITHOUT_ID(document_keys) };
+
 /* A document that cannot be decoded keeps its problem, since the request may skip errors. */
 static enum shoal_err take_document(struct json_reader *r, struct json_value v, void *out)
 {
@@ -376,6 +381,7 @@ static const struct json_key change_keys[] = {
 static const struct json_type document_change_type = {
     .name = "DocumentUpdate", JSON_OBJECT_TYPE(struct document_in, change_keys)
 };
+const struct json_type document_changes_type = { WITHOUT_ID(change_keys) };
 
 static enum shoal_err take_document_change(struct json_reader *r, struct json_value v, void *out)
 {
@@ -426,6 +432,23 @@ static enum shoal_err take_list(struct json_reader *r, struct json_value body, j
 #define DOCUMENTS_OF(of) \
     JSON_BY("documents", json_take_seen), .type = &(of), .form = JSON_LIST, .required = true
 
+static enum shoal_err read_create(struct json_reader *r, const struct json_key *key,
+                                  struct json_value v, void *out)
+{
+    (void)key;
+    (void)out;
+    return json_kind(v) == JSON_OBJECT || json_kind(v) == JSON_BOOL
+               ? SHOAL_OK
+               : json_wrong(r, v, "an object of settings, or false");
+}
+
+const struct json_type documents_create_type = {
+    JSON_CHOICES(&json_object_type, &json_bool_type),
+    .read = read_create,
+    .description = "The settings that the collection gets if it is missing, as in `PUT "
+                   "/v1/collections/{collection}`. With `false`, a missing one is an error.",
+};
+
 static const struct json_key put_keys[] = {
     { DOCUMENTS_OF(document_new_type), .description = "Up to 1,000 documents." },
     { JSON_FIELD_OPT("files_done", struct documents_request, files_done), .max = UINT64_MAX,
@@ -441,6 +464,7 @@ static const struct json_key put_keys[] = {
           "four may be given, each followed by a slash; missing ones are then skipped." },
     { JSON_FIELD_OPT("skip_errors", struct documents_request, skip_errors),
       .description = "With `true`, a bad document gets an `error` and the others are stored." },
+    { DOCUMENTS_CREATE_KEY },
     GIVEN_VECTORS_KEYS(struct documents_request, given),
     { REQUEST_SHARD_KEY },
 };

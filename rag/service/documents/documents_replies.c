@@ -135,7 +135,8 @@ static const struct json_key info_keys[] = {
       .description = "The tenant that has stored it, if the caller sees all points." },
     { KEPT(struct document_info, title, kept_text), .description = "Its title." },
     { JSON_FIELD_OPT("text", struct document_info, text), .is_there = has_text,
-      .description = "With `with_text`: the text that was stored, or the plain text of a file." },
+      .description = "The text that was stored, or the plain text of a file. Lists give it with "
+                     "`with_text`, and a GET of one document unless that came in parts." },
     { JSON_FIELD("version", struct document_info, version),
       .description = "Each change gives it a higher one." },
     { JSON_FIELD_AS("created", struct document_info, created_us, moment_type),

@@ -36,6 +36,7 @@ static const struct json_key request_keys[] = {
     { JSON_FIELD_OPT("defer", struct mirror_request, put.defers),
       .description = "With `true`, the records are embedded in the background." },
     GIVEN_VECTORS_KEYS(struct mirror_request, put.given),
+    { DOCUMENTS_CREATE_KEY },
     { REQUEST_SHARD_KEY },
 };
 

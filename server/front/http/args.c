@@ -131,6 +131,26 @@ static enum shoal_err take_partial_field(const struct http_request *req, unsigne
                : err_refuse(why, "header " PARTIAL_FIELD ": must be true or false");
 }
 
+/* Returns OPTIONS_LEN if none of the known options has the name. */
+static size_t find_option(unsigned known, struct slice name)
+{
+    size_t a = 0;
+    while (a < OPTIONS_LEN && ((known & 1u << a) == 0 || !slice_is(name, option_names[a]))) {
+        a++;
+    }
+    return a;
+}
+
+bool rest_args_has(unsigned known, struct slice name)
+{
+    return find_option(known, name) < OPTIONS_LEN;
+}
+
+enum shoal_err rest_args_refuse(struct slice name, struct errbuf *why)
+{
+    return err_refuse(why, "query argument \"%.*s\" is not known here", (int)name.len, name.data);
+}
+
 enum shoal_err rest_args_parse(const struct http_request *req, unsigned known,
                                struct call_options *out, struct errbuf *why)
 {
@@ -138,17 +158,12 @@ enum shoal_err rest_args_parse(const struct http_request *req, unsigned known,
     unsigned seen = 0;
     TRY(take_partial_field(req, known, out, why));
     for (size_t i = 0; i < req->args_len; i++) {
-        struct slice name = req->args[i].name;
-        size_t a = 0;
-        while (a < OPTIONS_LEN && !slice_is(name, option_names[a])) {
-            a++;
-        }
-        if (a == OPTIONS_LEN || (known & 1u << a) == 0) {
-            if (!is_own(req)) {
+        const size_t a = find_option(known, req->args[i].name);
+        if (a == OPTIONS_LEN) {
+            if (!is_own(req) || (known & REST_ARGS_OTHERS) != 0) {
                 continue;
             }
-            return err_refuse(why, "query argument \"%.*s\" is not known here", (int)name.len,
-                              name.data);
+            return rest_args_refuse(req->args[i].name, why);
         }
         if ((seen & 1u << a) != 0) {
             return err_refuse(why, "query argument %s is given twice", option_names[a]);

@@ -22,9 +22,16 @@
 /* The argument `partial` as a header field, for gRPC and for clients that cannot add arguments. */
 #define PARTIAL_FIELD "Shoal-Partial"
 
+/* Beside the options, this flag says that the route reads the other arguments. */
+#define REST_ARGS_OTHERS (1U << OPTIONS_LEN)
+
 /* `known`: enum option_flag, or-ed. SHOAL_EINVAL and SHOAL_EVALIDATION name the argument. */
 SHOAL_MUST_CHECK enum shoal_err rest_args_parse(const struct http_request *req, unsigned known,
                                                 struct call_options *out, struct errbuf *why);
+/* Returns whether the name is that of one of these options. */
+bool rest_args_has(unsigned known, struct slice name);
+/* Says that the route has no argument of this name. SHOAL_EINVAL. */
+enum shoal_err rest_args_refuse(struct slice name, struct errbuf *why);
 /* Digits alone. False: none, or more than `max`, which is below 2^60. */
 bool rest_read_number(struct slice s, uint64_t max, uint64_t *out);
 

@@ -65,6 +65,7 @@ static uint64_t hash_operation(const struct http_request *req, uint64_t seed)
         (req->method == HTTP_PUT && slice_is(req->segments[req->segments_len - 1], "payload"))) {
         seed = ~seed;
     }
+    seed += req->method == HTTP_PATCH;
     if (path_len + sizeof(usual_query) > sizeof(text)) {
         return hash64_seeded(req->target.data, path_len, seed);
     }
@@ -252,9 +253,8 @@ enum shoal_err rest_run(struct rest_call *call)
         (call->req->message != NULL ? call->req->message->bytes : call->req->body).len;
     base->wants_events = call->stream != NULL;
     rest_take_write_id(call);
-    if (route_reads_query(base->operation, base->operation->handler)) {
-        return service_run(base, work);
-    }
-    TRY(rest_args_parse(call->req, base->operation->options, &base->options, &base->why));
+    const struct operation *op = base->operation;
+    const unsigned others = route_reads_query(op, op->handler) ? REST_ARGS_OTHERS : 0;
+    TRY(rest_args_parse(call->req, op->options | others, &base->options, &base->why));
     return service_run(base, work);
 }

@@ -6,6 +6,9 @@
 #include <stdio.h>
 #include <string.h>
 
+/* as in /v1/collections/{c}/documents/{id} */
+#define ID_SEGMENT 4
+
 /* The next part of a pattern, and moves *at behind it; false at its end. */
 static bool next_part(const char **at, struct slice *out)
 {
@@ -42,8 +45,8 @@ static bool fits(const char *path, const struct http_request *req, struct slice 
     return i == req->segments_len;
 }
 
-void route_find(struct operation_list table, const struct http_request *req,
-                struct route_match *out)
+static void find(struct operation_list table, const struct http_request *req,
+                 struct route_match *out)
 {
     *out = (struct route_match){ 0 };
     for (size_t i = 0; i < table.len && out->operation == NULL; i++) {
@@ -57,6 +60,34 @@ void route_find(struct operation_list table, const struct http_request *req,
         } else {
             out->methods |= 1u << method;
         }
+    }
+}
+
+/* Joins the segments from `first` on. The result is empty without memory. */
+static struct slice join_segments(const struct http_request *req, size_t first)
+{
+    struct buf text = buf_make(req->arena->max);
+    struct slice joined;
+    for (size_t i = first; i < req->segments_len; i++) {
+        (void)buf_append_str(&text, i > first ? "/" : "");
+        (void)buf_append_slice(&text, req->segments[i]);
+    }
+    return buf_keep(&text, req->arena, &joined) == SHOAL_OK ? joined : SLICE_LIT("");
+}
+
+void route_find(struct operation_list table, const struct http_request *req,
+                struct route_match *out)
+{
+    const struct slice *s = req->segments;
+    find(table, req, out);
+    if (out->operation == NULL && out->methods == 0 && req->segments_len > ID_SEGMENT + 1 &&
+        slice_is(s[0], "v1") && slice_is(s[1], "collections") &&
+        (slice_is(s[3], "documents") || slice_is(s[3], "files"))) {
+        struct slice shorter[] = { s[0], s[1], s[2], s[3], join_segments(req, ID_SEGMENT) };
+        struct http_request other = *req;
+        other.segments = shorter;
+        other.segments_len = ID_SEGMENT + 1;
+        find(table, &other, out);
     }
 }
 

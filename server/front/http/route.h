@@ -1,7 +1,8 @@
 /* Routes: which operation a method and a path name, and how the HTTP API speaks of it.
  *
  * A part in braces of an operation's path stands for any one segment that is not empty:
- * "/collections/{c}/points/{id}". The table is searched from its beginning.
+ * "/collections/{c}/points/{id}". The table is searched from its beginning. If no path fits, the id
+ * of a document or file is all that follows, with its slashes.
  *
  * Threads: tables are constant. */
 #ifndef SHOAL_SERVER_FRONT_HTTP_ROUTE_H
@@ -10,10 +11,12 @@
 #include "server/front/http/http_request.h"
 #include "server/service/call.h"
 
-/* A GET has no body. If its handler has a request, the arguments of the query are its members. */
+/* A GET or DELETE has no body. If its handler has a request, the arguments of the query are its
+ * members. */
 static inline bool route_reads_query(const struct operation *op, const struct handler *h)
 {
-    return h != NULL && h->request != NULL && strcmp(op->method, "GET") == 0;
+    return h != NULL && h->request != NULL &&
+           (strcmp(op->method, "GET") == 0 || strcmp(op->method, "DELETE") == 0);
 }
 
 struct route_match {

@@ -1,4 +1,6 @@
 /* Routes of collections. */
+#include "server/front/qdrant/collections.h"
+
 #include "base/clock.h"
 #include "base/json/json_view.h"
 #include "base/scope.h"
@@ -39,28 +41,32 @@ enum shoal_err rest_collection_exists(struct rest_call *call)
     return rest_answer(call, &qdrant_exists_type, &exists);
 }
 
-enum shoal_err rest_create_collection(struct rest_call *call)
+enum shoal_err rest_create_as_given(struct call *call, struct json_value body)
 {
-    struct json_value body;
     struct collection_settings settings;
-    TRY(rest_body(call, &body));
-    TRY(rest_settings_read(body, call->base.arena, &settings, &call->base.why));
-    TRY(MODULE_HOOK(check_collection, &call->base, call->base.names[0], settings.embedder,
-                    &call->base.why));
-    TRY(call_zones_settle_new(&call->base, &settings));
+    TRY(rest_settings_read(body, call->arena, &settings, &call->why));
+    TRY(MODULE_HOOK(check_collection, call, call->names[0], settings.embedder, &call->why));
+    TRY(call_zones_settle_new(call, &settings));
     struct warning warning;
     struct json_value from;
     struct slice source;
     const bool has_from = json_given(body, "init_from", &from);
-    const enum shoal_err rc = rest_settings_warn(&settings, 0, call->base.arena, &warning);
+    const enum shoal_err rc = rest_settings_warn(&settings, 0, call->arena, &warning);
     if (rc == SHOAL_ENOMEM || /* The creation refuses settings that do not resolve. */
-        (warning.text[0] != '\0' && call_warn(&call->base, "%s", warning.text) != SHOAL_OK)) {
+        (warning.text[0] != '\0' && call_warn(call, "%s", warning.text) != SHOAL_OK)) {
         return SHOAL_ENOMEM;
     }
-    TRY(has_from && json_get_string(from, "collection", &source)
-            ? collection_copy_create(&call->base, source, &settings)
-            : gateway_create_collection(call->base.gateway, call->base.names[0], &settings,
-                                        call->base.ctx.deadline_ns, &call->base.why));
+    return has_from && json_get_string(from, "collection", &source)
+               ? collection_copy_create(call, source, &settings)
+               : gateway_create_collection(call->gateway, call->names[0], &settings,
+                                           call->ctx.deadline_ns, &call->why);
+}
+
+enum shoal_err rest_create_collection(struct rest_call *call)
+{
+    struct json_value body;
+    TRY(rest_body(call, &body));
+    TRY(rest_create_as_given(&call->base, body));
     json_put_bool(&call->w, true);
     return SHOAL_OK;
 }

@@ -384,7 +384,7 @@ static enum shoal_err select_filter(struct json_reader *r, struct json_value v, 
     /* Qdrant's clients select all points by a clause without a condition, so only that may. */
     struct filter_keys keys = { .known = (const char *const[]){ NULL } };
     return filter_is_short(v) && filter_always_holds(s->op->filter, &keys)
-               ? err_refuse(r->why, "must have a condition; this one matches everything")
+               ? err_refuse(r->why, "filter: must have a condition; this one matches all points")
                : SHOAL_OK;
 }
 

@@ -1,6 +1,11 @@
 /* The operation that lists the collections. */
+#include "server/service/points/collections.h"
+
 #include "server/auth/internal_collection.h"
-#include "server/service/call.h"
+
+#include <stdio.h>
+
+#define SUGGESTED_MAX 8
 
 struct collection_names {
     const char **list;
@@ -46,3 +51,27 @@ const struct handler list_collections_handler = {
     .reply = &names_type,
     .run = list,
 };
+
+void collections_suggest(struct call *call)
+{
+    struct collection_names names = { .len = 0 };
+    char *text = call->why.text;
+    const size_t room = sizeof(call->why.text) - sizeof(", ...");
+    size_t len = strlen(text);
+    size_t shown = 0;
+    if (list(call, NULL, &names) != SHOAL_OK) {
+        return;
+    }
+    for (; shown < names.len && shown < SUGGESTED_MAX; shown++) {
+        const char *before = shown == 0 ? " The collections are: " : ", ";
+        if (len + strlen(before) + strlen(names.list[shown]) > room) {
+            break;
+        }
+        len += (size_t)snprintf(text + len, room + 1 - len, "%s%s", before, names.list[shown]);
+    }
+    (void)snprintf(text + len, sizeof(call->why.text) - len, "%s",
+                   names.len == 0       ? " There is none yet; storing documents makes one."
+                   : shown == names.len ? "."
+                   : shown > 0          ? ", ..."
+                                        : "");
+}

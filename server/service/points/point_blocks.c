@@ -40,8 +40,10 @@ static enum shoal_err read_filter(struct call *call, struct slice text, const st
     }
     SCOPED(json_free) struct json_doc *doc = NULL;
     struct json_reader r = { .arena = call->arena, .why = &call->why };
-    enum shoal_err rc = json_parse(text, &doc, &call->why);
-    rc = rc == SHOAL_OK ? request_take_point_filter(&r, json_root(doc), out) : rc;
+    const enum shoal_err parsed = json_parse(text, &doc, &call->why);
+    const enum shoal_err rc = parsed == SHOAL_OK
+                                  ? request_take_point_filter(&r, json_root(doc), out)
+                                  : parsed;
     return rc == SHOAL_OK ? rc : err_at(&call->why, rc, "filter");
 }
 
