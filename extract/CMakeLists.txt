@@ -37,6 +37,7 @@ shoal_program(shoal-extract-text
     SOURCES main_extract_text.c
     ROOMS extract_kinds)
 target_link_options(shoal-extract-text PRIVATE LINKER:--as-needed)
+set_target_properties(shoal-extract-text PROPERTIES SKIP_BUILD_RPATH ON) # It has no PDFium to find.
 add_dependencies(shoal-extract shoal-extract-text)
 shoal_install(shoal-extract-text "${destination}")
 install(IMPORTED_RUNTIME_ARTIFACTS Shoal::pdfium LIBRARY DESTINATION "${destination}")
