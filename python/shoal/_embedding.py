@@ -75,12 +75,17 @@ class Job:
         self._embedder, self._texts = embedder, texts
         self._outcome: queue.SimpleQueue[Matrix | None] = queue.SimpleQueue()
 
-    def run(self) -> None:
-        rows = None
+    def run(self, events: Events[Any]) -> None:
+        """If the function fails, this ends the call of ``events`` and waits for its requests, so
+        that none is stored after the error. Ctrl-C does not wait."""
         try:
-            rows = self._embedder._of_passages(self._texts)
-        finally:
-            self._outcome.put(rows)
+            self._outcome.put(self._embedder._of_passages(self._texts))
+        except BaseException as error:
+            events.cancel()
+            self._outcome.put(None)
+            if isinstance(error, Exception):
+                events.join()
+            raise
 
     def wait(self, is_canceled: Callable[[], bool]) -> Matrix | None:
         while not is_canceled():
@@ -93,7 +98,7 @@ class Job:
 def writing(
     connection: Connection, embedder: Chosen, tell: Callable[[Job], bool]
 ) -> Iterator[ctypes.c_void_p]:
-    """The handle for one write, in the call of an ``Events`` that :func:`served` reads."""
+    """The handle for one write, in the call of an ``Events`` whose reader runs the jobs."""
     is_canceled = _library.Cancellation().is_set
 
     def embed(_: object, request: Any) -> bool:
@@ -123,21 +128,6 @@ def writing(
             lib.shoal_close(handle)
 
 
-def served[T](events: Events[T | Job]) -> Iterator[T]:
-    """Runs the jobs, and gives the other events. When the user's function has failed, it waits for
-    the requests under way, so that none is stored after the error. Ctrl-C does not wait."""
-    for event in events:
-        if not isinstance(event, Job):
-            yield event
-            continue
-        try:
-            event.run()
-        except Exception:
-            events.cancel()
-            events.join()
-            raise
-
-
 def call(connection: Connection, embedder: Chosen, method: str, path: str, body: object) -> Any:
     """As ``Connection.call``, for a request that stores texts or makes a collection."""
     if embedder is None:
@@ -150,7 +140,8 @@ def call(connection: Connection, embedder: Chosen, method: str, path: str, body:
 
     events: Events[Job] = Events(run)
     try:
-        next(served(events), None)  # There are no other events.
+        for job in events:
+            job.run(events)
     finally:
         events.cancel()
     return events.result()

@@ -122,8 +122,10 @@ def follow(
     ignored: list[str] = []
     try:
         with _bar(not callable(progress) and progress) as bar, _download.Progress() as download:
-            for event in _embedding.served(events):
-                if event.kind == FAILED:
+            for event in events:
+                if isinstance(event, _embedding.Job):
+                    event.run(events)
+                elif event.kind == FAILED:
                     problems[event.path] = event.text
                 elif event.note == WARNING:
                     text = event.text.removeprefix("warning: ")

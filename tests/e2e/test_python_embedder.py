@@ -174,8 +174,9 @@ def test_queries_of_langchains_objects_have_their_own_method(db: Any) -> None:
     assert notes.embedder.embed_query("ships") == pytest.approx([0.01, 1.01, 0.01])
 
 
-def test_the_function_runs_in_the_callers_thread_and_fails_there(shoal: Any, db: Any) -> None:
-    failure, threads = Failure("the quota is spent"), set()
+@pytest.mark.parametrize("failure", [Failure("the quota is spent"), StopIteration()])
+def test_the_function_fails_in_the_callers_thread(shoal: Any, db: Any, failure: Exception) -> None:
+    threads = set()
 
     def fail(texts: list[str]) -> None:
         threads.add(threading.current_thread())
@@ -188,7 +189,7 @@ def test_the_function_runs_in_the_callers_thread_and_fails_there(shoal: Any, db:
     for call in (bad.add, bad.upload, bad.search, bad.context, bad.ask,
                  functools.partial(bad.update, "bread"), lambda _: bad.add(many),
                  lambda text: bad.mirror("rows", [{"id": "row", "text": text}])):
-        with pytest.raises(Failure) as raised:
+        with pytest.raises(type(failure)) as raised:
             call("Other ships.")
         assert raised.value is failure
     assert threads == {threading.current_thread()}
