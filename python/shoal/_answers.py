@@ -49,7 +49,7 @@ class AnswerStream(Iterator[str]):
                 return tell(json.loads(text.decode(errors="replace")))
 
             callback, name, why = _library.OnAnswer(on_event), collection.encode(), Why()
-            with _explained(connection, collection), reading(connection, partial) as handle:
+            with _explained(connection), reading(connection, partial) as handle:
                 check(lib.shoal_ask(handle, name, body, flags, callback, None, why), why)
 
         def run(tell: Callable[[Event], bool]) -> tuple[str, ...]:
@@ -136,22 +136,21 @@ def _question_of(request: Mapping[str, Any]) -> str:
 
 
 @contextmanager
-def _explained(connection: Connection, collection: str) -> Iterator[None]:
-    """Adds to the error about a missing collection what may have been mistyped."""
+def _explained(connection: Connection, of_points: bool = False) -> Iterator[None]:
+    """Adds to the error about a missing collection what may have been mistyped: the directory, or
+    the collection of points. For documents the server names the collections itself."""
     try:
         yield
     except NotFound as error:
-        if error.cause == "collection_missing":
-            place = (
-                connection.url.removeprefix(FILE)
-                if connection.url.startswith(FILE)
-                else "the server"
-            )
+        is_directory = connection.url.startswith(FILE)
+        if error.cause == "collection_missing" and (is_directory or of_points):
             with suppress(Error):  # a key may not be good for the list
                 names = [c["name"] for c in connection.call("GET", "/collections")["collections"]]
-                hint = f"Nothing is stored in {place} yet; `ingest`, `add` and `upsert` do that."
-                hint = f"The collections are: {', '.join(sorted(names)[:20])}." if names else hint
-                error.args = (f"{error} {hint}",)
+                if not names:
+                    place = connection.url.removeprefix(FILE) if is_directory else "the database"
+                    error.args = (f"{error} Nothing is stored in {place} yet.",)
+                elif of_points:
+                    error.args = (f"{error} The collections are: {', '.join(sorted(names)[:20])}.",)
         raise
 
 

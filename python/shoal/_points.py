@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import datetime
 import uuid
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import suppress
 from ctypes import c_float, c_void_p, pointer
 from typing import TYPE_CHECKING, Any
@@ -14,7 +14,7 @@ from . import _blocks
 from ._answers import _explained
 from ._arrays import Matrix, batches, from_frame, pack_vector, to_json
 from ._blocks import ID_BYTES, listed, pack_ids, unpack_ids
-from ._connection import Connection, reading
+from ._connection import reading
 from ._library import Page, Search, interruptible, text
 from ._point_expiry import expiring
 from ._verbs import PAGE, POINTS_MAX, Filter, Verbs
@@ -65,10 +65,13 @@ class PointMethods(Verbs):
         sizes = [4 * rows.dim + len(payload or b"") for payload in texts]
         for part in batches(sizes, POINTS_MAX, POINTS_BYTES):
             store = _blocks.upserter(self.name.encode(), rows, part, made, texts, text(using))
-            _make_if_missing(
-                lambda: self._connection.using_handle(store),  # noqa: B023
-                lambda: _create(self._connection.as_itself(), self.name, settings),
-            )
+            try:
+                self._connection.using_handle(store)
+            except NotFound:  # Unlike a document, a point makes no collection, as in Qdrant.
+                path = f"/collections/{quote(self.name, safe='')}"
+                with suppress(AlreadyExists):  # Another was faster, with settings of its own.
+                    self._connection.as_itself().call("PUT", path, settings)
+                self._connection.using_handle(store)
         return unpack_ids(made)
 
     def upsert_frame(
@@ -151,7 +154,7 @@ class PointMethods(Verbs):
             return self._read(("nearest", count > 1, like.exact, like.filter is None), run)
 
         def run_partial() -> list[Points]:  # The short timeout of a read would cost it shards.
-            with _explained(connection, self.name), reading(connection, True) as handle:
+            with _explained(connection, of_points=True), reading(connection, True) as handle:
                 return run(handle)
 
         connection = self._connected()
@@ -175,19 +178,6 @@ class PointMethods(Verbs):
             if offset is None:
                 return
             page.offset = offset
-
-
-def _make_if_missing(store: Callable[[], Any], make: Callable[[], Any]) -> None:
-    try:
-        store()
-    except NotFound:
-        with suppress(AlreadyExists):  # another thread or process was faster
-            make()
-        store()
-
-
-def _create(connection: Connection, name: str, body: Mapping[str, Any]) -> None:
-    connection.call("PUT", f"/collections/{quote(name, safe='')}", body)
 
 
 def _search(

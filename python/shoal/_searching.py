@@ -5,13 +5,11 @@ from __future__ import annotations
 import datetime
 import warnings
 from abc import ABC, abstractmethod
-from collections import Counter
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Literal
 
 from . import _embedding
 from ._answers import AnswerStream, _question_of
-from ._blocks import to_point_ids
 from ._connection import Connection
 from ._documents import ShardKey, _key
 from ._verbs import Filter
@@ -26,8 +24,6 @@ Recency = float | datetime.timedelta | Mapping[str, Any]
 Effort = Literal["quick", "auto", "thorough"]
 AnswerText = Literal["bare", "marked"]
 
-#: Of one search.
-PASSAGES_MAX = 64
 QUERY_CUT = "the query is too long for the embedder, which has cut it"
 
 
@@ -67,6 +63,7 @@ class DocumentSearch(ABC):
     ) -> Passages:
         """Finds passages by meaning and by words.
 
+        :param limit: up to 1,000.
         :param filter: fields of the metadata, as in ``{"author": "Ann", "year": {"$gte": 2020}}``,
             or conditions as in the HTTP API:
             ``{"must": [{"key": "metadata.author", "match": {"value": "Ann"}}]}``
@@ -83,30 +80,13 @@ class DocumentSearch(ABC):
         body = _request(
             filter, weights, rerank_depth, recency, rerank=rerank, per_document=per_document
         )
-        body.update(text=query, **_key(shard_key), **self._query(query, vector, weights))
-        found: list[dict[str, Any]] = []
-        counts: Counter[tuple[str, str | None]] = Counter()
-        is_complete = True
-        while True:
-            body["limit"] = min(limit - len(found), PASSAGES_MAX)
-            result = self._call("POST", "/search" + _arguments(partial), body)
-            is_complete = is_complete and has_every_shard(result)
-            if result.get("truncated") and not found:
-                warnings.warn(QUERY_CUT, stacklevel=2)
-            page = result["passages"]
-            for passage in page:
-                document = passage["document"], passage.get("tenant")
-                counts[document] += 1
-                found += [passage] if counts[document] <= (per_document or limit) else []
-            if len(page) < body["limit"] or len(found) >= limit:
-                break
-            seen = {"has_id": to_point_ids(p["id"] for p in found)}
-            full = [_of_document(*d) for d, n in counts.items() if n >= (per_document or limit)]
-            body["filter"] = {"$and": [filter or {}, {"must_not": [seen, *full]}]}
-        if len(found) > PASSAGES_MAX:
-            found.sort(key=lambda p: -p["relevance"])
-        passages = Passages.of({**p, "number": n} for n, p in enumerate(found, 1))
-        passages.is_complete = is_complete
+        body.update(query=query, limit=limit, **_key(shard_key))
+        body.update(self._query(query, vector, weights))
+        result = self._call("POST", "/search" + _arguments(partial), body)
+        if result.get("truncated"):
+            warnings.warn(QUERY_CUT, stacklevel=2)
+        passages = Passages.of({**p, "number": n} for n, p in enumerate(result["passages"], 1))
+        passages.is_complete = has_every_shard(result)
         return passages
 
     def context(
@@ -133,7 +113,7 @@ class DocumentSearch(ABC):
         The other parameters are those of :meth:`search`.
         """
         body = _request(filter, weights, rerank_depth, recency, rerank=rerank, limit=limit)
-        body.update(text=query, max_tokens=max_tokens, **_key(shard_key), **_shown(show_metadata))
+        body.update(query=query, max_tokens=max_tokens, **_key(shard_key), **_shown(show_metadata))
         body.update(self._query(query, vector, weights))
         result = self._call("POST", "/context" + _arguments(partial), body)
         if result.get("truncated"):
@@ -253,8 +233,3 @@ def _arguments(partial: bool) -> str:
 def _shown(fields: Sequence[str] | None) -> dict[str, Any]:
     names = [fields] if isinstance(fields, str) else fields
     return {} if names is None else {"show_metadata": list(names)}
-
-
-def _of_document(id: str, tenant: str | None) -> Filter:
-    names = {"document": id, **({"tenant": tenant} if tenant else {})}
-    return {"must": [{"key": key, "match": {"value": name}} for key, name in names.items()]}

@@ -18,7 +18,7 @@ from ._evaluation import CollectionEvaluation
 from ._library import text
 from ._mirror import DocumentMirror
 from ._opening import connect
-from ._points import PointMethods, _create
+from ._points import PointMethods
 from ._reading import DocumentReading
 from ._rollouts import EmbedderChanges, Rollouts
 from ._temporary import TEMPORARY
@@ -61,7 +61,7 @@ class Collection(
         connection = self._connected()
         root = "" if rest == "" or rest.startswith("/points") else "/v1"  # "": Qdrant's API
         path = f"{root}/collections/{quote(self.name, safe='')}{rest}"
-        with _explained(connection, self.name):
+        with _explained(connection, of_points=not root):
             return _embedding.call(connection, embedder, method, path, body)
 
     def _read[T](self, kind: Hashable, call: Callable[[c_void_p], T]) -> T:
@@ -70,7 +70,7 @@ class Collection(
         try:
             return connection.read((self.name, kind), call)
         except NotFound:
-            with _explained(connection, self.name):
+            with _explained(connection, of_points=True):
                 raise
 
     def create_index(self, key: str, type: str = "keyword", *, is_tenant: bool = False) -> None:
@@ -145,39 +145,42 @@ class Database(Collection, Rollouts, TenantErasure):
         *,
         dim: int | None = None,
         distance: str = "Cosine",
-        shards: int = 1,
+        shards: int | None = None,
         settings: Mapping[str, Any] | None = None,
         embedder: AnyEmbedder | None = None,
         local_only: bool = False,
         chunk_words: int | None = None,
+        exist_ok: bool = False,
     ) -> Collection:
         """Makes a collection: for vectors of ``dim`` components, or for documents.
 
         :param distance: ``Cosine``, ``Dot``, ``Euclid`` or ``Manhattan``.
+        :param shards: by default 1.
         :param settings: more of them, as in the HTTP API: ``{"hnsw_config": {"m": 32}}``
         :param embedder: what makes the vectors of its documents, as for :func:`open`.
         :param local_only: none of its texts, and no question to it, ever goes to a provider.
         :param chunk_words: the size of its documents' passages, from 16 to 4,096; by default 150.
+        :param exist_ok: accepts a collection that is there, if it has the settings that are given.
+            With others it raises :class:`AlreadyExists` all the same.
         """
-        body: dict[str, Any] = {"shard_number": shards, **(settings or {})}
-        made = self.collection(name, embedder=body.pop("embedder", embedder))
-        is_named = embedder is not None or "embedder" in (settings or {})
-        if dim is not None and is_named and not isinstance(made.embedder, str):
-            raise InvalidRequest("dim is for points; write embedder=shoal.Embedder(.., dim=..)")
-        if isinstance(made.embedder, str) and (dim is None or is_named):
+        body: dict[str, Any] = {} if shards is None else {"shard_number": shards}
+        body |= settings or {}
+        body |= {} if chunk_words is None else {"chunk_words": chunk_words}
+        body |= {"local_only": True} if local_only else {}
+        body |= {"if_missing": True} if exist_ok else {}
+        in_settings = body.pop("embedder", None)
+        embedder = in_settings if embedder is None else embedder
+        made = self.collection(name, embedder=embedder)
+        using = None if embedder is None and dim is not None else made.embedder
+        if isinstance(using, str):
             # The handle goes on following the collection, which may change its model.
-            body["embedder"], made.embedder = made.embedder, None
-        if local_only:
-            body["local_only"] = True
-        if chunk_words is not None:
-            body["chunk_words"] = chunk_words
-        if dim is None:
-            path = f"/v1/collections/{quote(name, safe='')}"
-            _embedding.call(self._connection, made.embedder, "PUT", path, body)
-        else:
-            _create(
-                self._connection, name, {"vectors": {"size": dim, "distance": distance}, **body}
-            )
+            body["embedder"], made.embedder, using = using, None, None
+        if dim is not None:
+            if using is not None:
+                raise InvalidRequest("dim is for points; write shoal.Embedder(function, dim=...)")
+            body = {"vectors": {"size": dim, "distance": distance}, **body}
+        path = f"/v1/collections/{quote(name, safe='')}"
+        _embedding.call(self._connection, using, "PUT", path, body)
         return made
 
     def drop(self, name: str) -> None:

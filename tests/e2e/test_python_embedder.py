@@ -239,6 +239,31 @@ def test_texts_and_queries_come_with_their_vectors(shoal: Any, named: bool) -> N
             brief.search("anything")
 
 
+def test_create_accepts_only_the_same_collection(shoal: Any, db: Any) -> None:
+    for settings, other in (({"chunk_words": 40}, {"chunk_words": 50}),
+                            ({"shards": 2}, {"embedder": Recording()}),
+                            ({"embedder": False}, {}), ({"dim": 2}, {"dim": 3})):
+        name = next(names)
+        made = db.create(name, exist_ok=True, **settings)
+        made.upsert([[1, 0]]) if "dim" in settings else made.add(TEXTS[:1])
+        assert db.create(name, exist_ok=True, **settings).count() == 1
+        for refused in settings, {"exist_ok": True, **other}:
+            with pytest.raises(shoal.AlreadyExists):
+                db.create(name, **refused)
+    sharded = db.create(next(names), shards=2)
+    assert db.create(sharded.name, exist_ok=True).info()["config"]["params"]["shard_number"] == 2
+
+
+def test_a_long_list_of_hits_is_one_search(db: Any) -> None:
+    embed = Recording()
+    notes = db.collection(next(names), embedder=embed)
+    notes.add([f"Ship number {n} is in the harbour." for n in range(150)])
+    embed.calls.clear()
+    hits = notes.search("harbour", limit=1000)
+    assert [hit.number for hit in hits] == list(range(1, 151)) and embed.calls == [["harbour"]]
+    assert len({hit.document for hit in hits}) == 150
+
+
 def test_words_alone(shoal: Any, db: Any) -> None:
     for words in db.create(next(names), embedder=False), db.collection(next(names), embedder=False):
         words.add(TEXTS, ids=IDS)
