@@ -14,6 +14,7 @@
     filters     filtered search beside Qdrant Edge, random filters and correlated ones
     kinds       every kind of query beside Qdrant Edge, in process and at equal recall, with a plot
     python      calls of the Python package beside Qdrant Edge and SymphonyQG
+    tests       a unit test that opens, adds ten texts, searches and closes, beside Chroma
     words       BM25 over a million passages beside tantivy, and hybrid searches
     passages    the hybrid search of passages beside LanceDB, and its BM25 beside tantivy
     contexts    a default context beside a reranked one: CPU time, and how often it has the fact
@@ -92,6 +93,7 @@ PARTS = {
     "filters": ("part_filters", "run"),
     "kinds": ("part_kinds", "run"),
     "python": ("part_python", "run"),
+    "tests": ("part_unit_tests", "run"),
     "words": ("part_words", "run"),
     "passages": ("part_passages", "run"),
     "contexts": ("part_contexts", "run"),
