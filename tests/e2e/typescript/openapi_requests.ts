@@ -24,6 +24,11 @@ send("set_metadata", { documents: ["bees"], metadata: { kind: "habit" } });
 send("mirror_documents", { set: "faq", documents: [{ id: "hours", text: "We open at nine." }] });
 send("list_documents", { order_by: "updated", descending: true });
 send("delete_documents", { documents: ["bees", { id: "note", if_version: 7 }] });
+send("search_passages", {
+  query: "bees",
+  vector: [0.1, 0.9],
+  filter: { kind: "fact", year: { $gte: 2020 }, $or: [{ tag: { $in: ["a", 1] } }, { tag: null }] },
+});
 send("ask", {
   messages: [{ role: "user", content: "Who keeps bees?" }],
   filter: { must: [{ key: "metadata.kind", match: { value: "fact" } }] },
@@ -65,6 +70,10 @@ send("mcp", { jsonrpc: "2.0", id: 1, method: "tools/call", params: { name: "sear
 
 // @ts-expect-error: `documents` is required.
 send("put_documents", {});
+// @ts-expect-error: a document has an id.
+send("put_documents", { documents: [{ text: "Ada keeps bees." }] });
+// @ts-expect-error: a search has a query.
+send("search_passages", { limit: 3 });
 // @ts-expect-error: the member is misspelt.
 send("list_documents", { decending: true });
 // @ts-expect-error: there is no such effort.
