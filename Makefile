@@ -26,7 +26,7 @@ build = cmake --build --preset release -j $(JOBS) --target $(1)
 install = DESTDIR="$(DESTDIR)" "$$(sed -n 's/^CMAKE_COMMAND:INTERNAL=//p' build/release/CMakeCache.txt)" \
 	--install build/release --prefix "$(PREFIX)"
 
-.PHONY: all ask deps test-deps release portable core deb deb-core arm demo run test test-core test-sanitized test-clients test-packages test-publishers test-arm test-vnni test-gpu release-check wheel asan tsan ubsan fuzz chaos kills bench lint lint-new format check install install-core uninstall pins clean help
+.PHONY: all ask deps test-deps release portable core deb deb-core arm demo run test test-core test-sanitized test-clients test-packages test-publishers test-arm test-vnni test-gpu release-check wheel typescript asan tsan ubsan fuzz chaos kills bench lint lint-new format check install install-core uninstall pins clean help
 
 all: release ## build/bin/shoald, build/bin/shoal, build/lib/libshoal.so (the default)
 
@@ -89,6 +89,9 @@ release-check: test-deps ## all that is too slow for CI, in parts with fixed see
 wheel: portable ## the Python package, in build/dist
 	@scripts/wheel.sh
 
+typescript: portable ## the TypeScript package, in build/dist
+	@scripts/typescript.sh
+
 test-packages: test-deps ## each kind of package, installed into an empty home directory where it answers a question
 	@scripts/test_packages.sh
 
@@ -139,7 +142,8 @@ check: ## include directions, style and members that no message carries, without
 lint: test-deps check ## formatting and clang-tidy over the whole tree
 	@scripts/lint.sh
 
-lint-new: test-deps ## the linters of each language over the files made after commit 60f6744; CI runs it
+# The types of the TypeScript client come from shoald.
+lint-new: test-deps portable ## the linters of each language over the files made after commit 60f6744; CI runs it
 	@scripts/lint_new.py
 
 format: ## rewrite the C and C++ sources as .clang-format says

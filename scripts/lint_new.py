@@ -4,7 +4,7 @@ over those that are Python source. A file that only moved is not new.
 
     C, C++   clang-format, clang-tidy        Python   ruff, mypy
     shell    shellcheck                      Rust     clippy
-    console/ Biome, TypeScript
+    console/ Biome, TypeScript               other TypeScript   Biome; tsc over typescript/
 """
 
 from __future__ import annotations
@@ -13,9 +13,12 @@ import json
 import os
 import subprocess
 import sys
+import tempfile
 from pathlib import Path
 
 import tree
+
+BIOME = ("biome", "ci", "--error-on-warnings")
 
 
 def output(*command: str | Path) -> str:
@@ -43,15 +46,28 @@ def passes_clippy(files: list[Path]) -> bool:
     return not findings
 
 
-def passes_console() -> bool:
-    """All of the console is new, and TypeScript reads it as a whole."""
-    print("== biome, tsc: console/", flush=True)
-    packages = Path(output("deps/npm.sh", "build", "console").strip())
+def passes_in_package(directory: str, *commands: list[str | Path]) -> bool:
+    """Runs the commands in a directory with a package.json, and with its tools."""
+    print(f"== biome, tsc: {directory}/", flush=True)
+    packages = Path(output("deps/npm.sh", "build", directory).strip())
     env = {**os.environ, "PATH": f"{packages}/node/bin:{packages}/node_modules/.bin:"
                                  + os.environ["PATH"]}
-    codes = [subprocess.run(command, cwd=tree.ROOT / "console", env=env, check=False).returncode
-             for command in (["biome", "ci", "--error-on-warnings"], ["tsc"])]
+    codes = [subprocess.run(command, cwd=tree.ROOT / directory, env=env, check=False).returncode
+             for command in commands]
     return not any(codes)
+
+
+def passes_console() -> bool:
+    """All of the console is new, and TypeScript reads it as a whole."""
+    return passes_in_package("console", [*BIOME], ["tsc"])
+
+
+def passes_typescript(files: list[Path]) -> bool:
+    """The client's types are generated and checked when it is packed."""
+    paths = [tree.ROOT / file for file in files if file.parts[0] != "console"]
+    with tempfile.TemporaryDirectory() as scratch:
+        return passes_in_package("typescript", [*BIOME, "--config-path=.", *paths],
+                                 [tree.ROOT / "scripts/typescript.sh", scratch])
 
 
 def main() -> int:
@@ -70,6 +86,7 @@ def main() -> int:
         passes(["shellcheck", "--external-sources", "--source-path=SCRIPTDIR"], ending(".sh")),
         passes_clippy(ending(".rs")),
         passes_console(),
+        passes_typescript(ending(".ts")),
         passes(["scripts/tidy.py"], ending(*tree.C_SUFFIXES)),
     ]
     print(f"linters: {sum(results)} passed, {len(results) - sum(results)} failed")

@@ -35,3 +35,12 @@ def type_check(folder, files, **options):
     (folder / "tsconfig.json").write_text(
         json.dumps({"compilerOptions": {**STRICT, **options}, "files": list(map(str, files))}))
     run(folder, "tsc")
+
+
+def install_client(folder):
+    """Makes the empty folder a project that has the client, and returns it."""
+    tarball = run(folder, ROOT / "scripts/typescript.sh", folder, SHOAL_BIN_DIR=str(BIN.resolve()))
+    (folder / "package.json").write_text('{"type": "module"}')
+    run(folder, "npm", "install", "--offline", "--no-audit", "--no-fund", tarball.strip(),
+        npm_config_cache=str(folder / ".npm"))
+    return folder
