@@ -179,7 +179,8 @@ class Database(Collection, Rollouts, TenantErasure):
             if using is not None:
                 raise InvalidRequest("dim is for points; write shoal.Embedder(function, dim=...)")
             body = {"vectors": {"size": dim, "distance": distance}, **body}
-        path = f"/v1/collections/{quote(name, safe='')}"
+        root = "/v1" if dim is None or exist_ok else ""  # shoal-core has only Qdrant's route.
+        path = f"{root}/collections/{quote(name, safe='')}"
         _embedding.call(self._connection, using, "PUT", path, body)
         return made
 
