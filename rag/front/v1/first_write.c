@@ -154,7 +154,10 @@ static enum shoal_err create_and_write(struct first_write *f, bool *is_first)
         return rc;
     }
     /* If this fails, others may be writing already. The mark then tells whether it is collected. */
+    const struct errbuf refusal = call->why;
+    err_clear(&call->why);
     TRY(unfinished_copy_finish(call, f->first_shard));
+    call->why = refusal;
     return rc;
 }
 
