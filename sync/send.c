@@ -105,6 +105,8 @@ static struct buf print_body(struct sender *s, const struct send_text *const *te
              KV_IF(defers, KV_BOOL("defer", true)),
              KV_IF(s->to->reuse_from != NULL, KV("reuse_from", s->to->reuse_from)),
              KV_IF(tells, KV("files_done", files)), KV_IF(tells, KV("files_total", s->files_total)),
+             KV_IF(s->to->shards > 0 && !s->has_collection,
+                   KV_OBJECT("create", KV("shard_number", s->to->shards))),
              shard_key_member(s->to->shard_key));
     json_end_object(&w);
     return body;
@@ -470,42 +472,25 @@ static void clear(struct send_batch *b)
     b->tells_progress = false;
 }
 
-/* Makes the collection if it is not there. */
-static enum shoal_err ensure_collection(const struct sender *s, struct errbuf *why)
+/* The first write makes a missing collection. One that exists may still lack the shard key. */
+static enum shoal_err store(struct sender *s, const struct send_batch *b, struct errbuf *why)
 {
-    bool is_there = false;
-    enum shoal_err rc = s->to->find(s->to, &is_there, why);
-    if (rc != SHOAL_OK || is_there) {
-        return rc;
+    bool is_there = true;
+    if (!s->has_collection && b->len == 0) {
+        return SHOAL_OK;
     }
-    rc = s->to->create(s->to, why);
-    if (rc == SHOAL_OK) {
+    if (!s->has_collection && (!s->to->is_strict || s->to->shard_key != NULL)) {
+        TRY(s->to->find(s->to, &is_there, why));
+        s->has_collection = is_there;
+    }
+    TRY(send(s, b->texts, b->len, why));
+    if (!is_there && s->has_stored) {
         char text[ERRBUF_TEXT_MAX];
         (void)snprintf(text, sizeof(text), "created the collection %s", s->to->collection);
         report_note(s->report, NULL, text);
     }
-    return rc == SHOAL_OK || rc == SHOAL_EEXISTS ? s->to->find(s->to, &is_there, why) : rc;
-}
-
-static enum shoal_err store(struct sender *s, const struct send_batch *b, struct errbuf *why)
-{
-    if (!s->has_collection && b->len == 0) {
-        return SHOAL_OK;
-    }
-    if (!s->has_collection && s->to->is_strict) { /* It usually exists, so this spares a request. */
-        const enum shoal_err rc = send(s, b->texts, b->len, why);
-        if (rc != SHOAL_ENOTFOUND) {
-            return rc;
-        }
-    }
-    if (!s->has_collection) {
-        const enum shoal_err rc = ensure_collection(s, why);
-        if (rc != SHOAL_OK) {
-            return rc;
-        }
-        s->has_collection = true;
-    }
-    return send(s, b->texts, b->len, why);
+    s->has_collection = s->has_collection || s->has_stored;
+    return SHOAL_OK;
 }
 
 static void send_batches(void *arg)

@@ -43,13 +43,14 @@ struct document_store {
     const struct clock *clock;
     /* Tells whether the collection exists, and if so makes it ready for the shard key. */
     enum shoal_err (*find)(const struct document_store *s, bool *is_there, struct errbuf *why);
-    /* SHOAL_EEXISTS: somebody else has been faster. */
+    /* Makes it without a write. SHOAL_EEXISTS: somebody else has been faster. */
     enum shoal_err (*create)(const struct document_store *s, struct errbuf *why);
     /* Returns request->failed, if that is set. *reply lies in *doc, which the caller frees; *doc is
      * NULL after an error. */
     enum shoal_err (*call)(const struct document_store *s, enum store_operation operation,
                            const struct buf *request, struct json_doc **doc,
                            struct json_value *reply, struct errbuf *why);
+    uint32_t shards;        /* of a new collection; 0: the default */
     const char *set;        /* What is stored begins a mirror of this set. It may be NULL. */
     bool defers;            /* Documents are stored without waiting for their vectors. */
     const char *reuse_from; /* another collection, whose vectors and scans are used; may be NULL */

@@ -49,7 +49,7 @@ static enum shoal_err create(const struct document_store *s, struct errbuf *why)
     SCOPED(buf_release) struct buf body = buf_make(BODY_MAX);
     SCOPED(json_free) struct json_doc *doc = NULL;
     struct json_value result;
-    (void)JSON_BUILD(&body, KV("shard_number", whole_of(s)->shards == 0 ? 1 : whole_of(s)->shards),
+    (void)JSON_BUILD(&body, KV_IF(s->shards > 0, KV("shard_number", s->shards)),
                      KV_IF(s->shard_key != NULL, KV("sharding_method", "custom")));
     struct shoal db = handle__as_itself(whole_of(s)->db); /* A user cannot manage collections. */
     return call_v1(s, &db, "PUT", "", &body, &doc, &result, why);
@@ -114,7 +114,7 @@ struct collection_store collection_store_of(struct shoal *db, const char *collec
                                             const char *shard_key, uint32_t shards)
 {
     return (struct collection_store){ { collection, shard_key, db->clock, find, create, call,
-                                        .wait_ms = db->timeout_ms, .may_convert = true },
-                                      db,
-                                      shards };
+                                        .shards = shards, .wait_ms = db->timeout_ms,
+                                        .may_convert = true },
+                                      db };
 }

@@ -9,7 +9,6 @@
 struct collection_store {
     struct document_store store;
     struct shoal *db;
-    uint32_t shards; /* of a new collection; 0: 1 */
 };
 
 /* The arguments outlive the store, which holds nothing. */
