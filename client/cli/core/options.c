@@ -123,7 +123,7 @@ const struct config_option cli_options[] = {
     { OPTION("filter", CONFIG_STRING, "JSON", NULL),
       .help = "export, search, context, ask, chat, eval, examples, grep, outline, read, tables, "
               "sql, documents NAME, documents count, documents delete: only the points or "
-              "documents that match." },
+              "documents that match, as in '{\"year\": {\"$gte\": 2020}}'." },
     { OPTION("vector-name", CONFIG_STRING, "NAME", NULL),
       .help = "export, import: the vector to use, if points have several." },
     { OPTION("ids", CONFIG_STRING, "FILE", NULL),
