@@ -2,6 +2,7 @@
 
     records.py mirror [--bin build/bin] [--texts FILE..]
     records.py search [--bin build/bin] [--tenants 2000] [--memories 50000] [--index]
+    records.py hits [--bin build/bin] [--memories 50000]
 
 `mirror` counts the bytes that the server writes (/proc/PID/io) to mirror 3,000 rows with 1.2 MB of
 text: at first, when none has changed, and after 30 edits and 30 deletions. If LanceDB is installed,
@@ -10,6 +11,8 @@ its merge_insert does the same, without any index. With `--texts`, each of those
 `search` measures the server's CPU time for a tenant's hybrid search among its memories, without
 the reranker. `--index` creates a tenant index first. It uses only HTTP, so `--bin` may name the
 programs of another release.
+
+`hits` measures that time for longer and longer lists, in documents of ten passages.
 """
 
 import argparse
@@ -187,9 +190,33 @@ def measure_search(programs: Path, tenants: int, memories: int, has_index: bool)
     )
 
 
+def measure_hits(programs: Path, passages: int) -> None:
+    path = "/v1/collections/memories"
+    with serve(programs, "--api-key", KEY) as server:
+        for first in range(0, passages // 10, 500):
+            texts = ("\n\n".join(sentence(14) for _ in range(10)) for _ in range(500))
+            own = [{"id": f"m{i}", "text": text} for i, text in enumerate(texts, first)]
+            body = {"documents": own, "create": {"chunk_words": 16}}
+            send(server, KEY, "PUT", f"{path}/documents", body)
+        await_indexes(server, "memories")
+        queries = [sentence(4) for _ in range(20)]
+        for per_document in (None, 1):
+            for limit in (64, 256, 1000):
+                begin_s = server.cpu_s()
+                for text in queries:
+                    query = {"query": text, "limit": limit, "per_document": per_document}
+                    found = send(server, KEY, "POST", f"{path}/search", query | {"rerank": False})
+                    assert len(found["passages"]) == limit
+                took_ms = (server.cpu_s() - begin_s) * 1000 / len(queries)
+                say(
+                    f"limit {limit}, per_document {per_document}: {took_ms:.1f} ms of CPU time, "
+                    f"{took_ms * 1000 / limit:.0f} us for each hit"
+                )
+
+
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("part", choices=["mirror", "search"])
+    parser.add_argument("part", choices=["mirror", "search", "hits"])
     parser.add_argument("--bin", type=Path, default=ROOT / "build/bin")
     parser.add_argument("--texts", type=Path, nargs="+", default=[])
     parser.add_argument("--tenants", type=int, default=2000)
@@ -198,6 +225,8 @@ def main() -> None:
     args = parser.parse_args()
     if args.part == "mirror":
         measure_mirror(args.bin.resolve(), args.texts)
+    elif args.part == "hits":
+        measure_hits(args.bin.resolve(), args.memories)
     else:
         measure_search(args.bin.resolve(), args.tenants, args.memories, args.index)
 
