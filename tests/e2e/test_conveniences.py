@@ -41,7 +41,7 @@ class Client:
     def exists(self) -> bool:
         return bool(self.ok("GET", "/exists", root="")["exists"])
 
-    def with_key(self, key: str) -> "Client":
+    def with_key(self, key: str) -> Client:
         return Client(self.server, self.name, key)
 
     def ids(self, **members: Json) -> str:
