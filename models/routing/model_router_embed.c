@@ -1,6 +1,7 @@
 /* The inference call "embed", and the check that an embedder is still the one that a collection was
- * made with. The check follows the call on the same route, so it sees the model that has just made
- * the vectors. Each place's fingerprint is remembered for a while. */
+ * made with. The check embeds fixed probes on the same route, so it sees the model that makes the
+ * vectors. A provider gets them behind the texts, in the same request. Each place's fingerprint is
+ * remembered for a while. */
 #include "base/mem.h"
 #include "models/routing/model_router_private.h"
 
@@ -153,6 +154,27 @@ static void print_key(const struct model_route *route, struct seen_fingerprint *
                    route->model.dim);
 }
 
+/* Returns what is remembered of the route's model, or zeros. */
+static struct seen_fingerprint recall(const struct model_route *route,
+                                      struct fingerprint_cache *cache)
+{
+    struct seen_fingerprint wanted = { .at_ns = 0 };
+    print_key(route, &wanted);
+    SCOPED_LOCK(&cache->mutex);
+    const struct seen_fingerprint *seen = entry_of(cache, wanted.key);
+    return strcmp(seen->key, wanted.key) == 0 ? *seen : (struct seen_fingerprint){ .at_ns = 0 };
+}
+
+/* Completes *seen by the vectors of the probes. */
+static void remember(const struct model_route *route, struct fingerprint_cache *cache,
+                     const float *vectors, struct seen_fingerprint *seen)
+{
+    fingerprint_make(vectors, route->model.dim, &seen->fingerprint);
+    print_key(route, seen);
+    SCOPED_LOCK(&cache->mutex);
+    *entry_of(cache, seen->key) = *seen;
+}
+
 static enum shoal_err probe_and_remember(struct model_route *route, struct fingerprint_cache *cache,
                                          uint64_t flow, struct seen_fingerprint *out,
                                          struct errbuf *why)
@@ -166,36 +188,31 @@ static enum shoal_err probe_and_remember(struct model_route *route, struct finge
     const enum shoal_err rc = embed_on(route, &request, &arena, &result, why);
     route->probe_tokens += result.tokens;
     TRY(rc);
-    fingerprint_make(result.vectors, result.dim, &out->fingerprint);
-    print_key(route, out);
-    SCOPED_LOCK(&cache->mutex);
-    *entry_of(cache, out->key) = *out;
+    out->tokens = result.tokens;
+    remember(route, cache, result.vectors, out);
     return SHOAL_OK;
 }
 
 /* Only a fresh fingerprint can refuse a call. */
-static enum shoal_err check(struct model_route *route, struct fingerprint_cache *cache,
-                            const struct embed_request *r, struct errbuf *why)
+static bool is_check_due(const struct model_route *route, const struct seen_fingerprint *seen,
+                         const struct embed_request *r)
 {
-    struct seen_fingerprint now;
-    print_key(route, &now);
-    mutex_lock(&cache->mutex);
-    const struct seen_fingerprint seen = *entry_of(cache, now.key);
-    mutex_unlock(&cache->mutex);
-    if (strcmp(seen.key, now.key) == 0 && fits(r->fingerprint, &seen.fingerprint) &&
-        clock_mono_ns(route->clock) < seen.at_ns + age_max_ns(route, r->is_stored)) {
+    return seen->key[0] == '\0' || !fits(r->fingerprint, &seen->fingerprint) ||
+           clock_mono_ns(route->clock) >= seen->at_ns + age_max_ns(route, r->is_stored);
+}
+
+static enum shoal_err compare(const struct model_route *route, const struct embed_request *r,
+                              const struct seen_fingerprint *now, struct errbuf *why)
+{
+    if (fits(r->fingerprint, &now->fingerprint)) {
         return SHOAL_OK;
-    }
-    const enum shoal_err rc = probe_and_remember(route, cache, r->wait.flow, &now, why);
-    if (rc != SHOAL_OK || fits(r->fingerprint, &now.fingerprint)) {
-        return rc;
     }
     return err_set(why, SHOAL_ECONFLICT,
                    "the embedder %s at %s is not the model that this collection was made with "
                    "(similarity %.2f), so their vectors cannot be compared: serve the former model "
                    "under this name again, or change to the new one with `shoal embedder start`",
                    route->model.name, route->worker,
-                   fingerprint_similarity(r->fingerprint, now.fingerprint.text));
+                   fingerprint_similarity(r->fingerprint, now->fingerprint.text));
 }
 
 /* --- calls ------------------------------------------------------------------------------------ */
@@ -207,20 +224,81 @@ struct embedding {
     struct embed_result *out;
 };
 
+/* Returns the probes' share of the tokens of a request that has them at its end. */
+static uint64_t guess_probe_tokens(const struct embed_request *r, uint64_t tokens)
+{
+    uint64_t bytes = 0;
+    uint64_t probe_bytes = 0;
+    for (size_t i = 0; i < r->len; i++) {
+        bytes += r->texts[i].len;
+        probe_bytes += i + FINGERPRINT_PROBES_LEN >= r->len ? r->texts[i].len : 0;
+    }
+    return bytes == 0 ? 0 : tokens * probe_bytes / bytes;
+}
+
+/* Embeds the texts and the probes at once. The caller does not pay for the probes. *seen is what
+ * was remembered, and becomes the present fingerprint. */
+static enum shoal_err embed_with_probes(struct model_route *route, const struct embedding *e,
+                                        struct seen_fingerprint *seen, struct errbuf *why)
+{
+    const size_t len = e->request->len;
+    struct embed_request both = *e->request;
+    struct embed_result *out = e->out;
+    both.len += FINGERPRINT_PROBES_LEN;
+    struct slice *texts = arena_array(e->arena, both.len, sizeof(*texts));
+    TRY_ALLOC(texts);
+    memcpy(texts, e->request->texts, len * sizeof(*texts));
+    memcpy(texts + len, fingerprint_probes, sizeof(fingerprint_probes));
+    both.texts = texts;
+    const uint64_t before = out->tokens;
+    seen->at_ns = clock_mono_ns(route->clock);
+    TRY(embed_on(route, &both, e->arena, out, why));
+    const uint64_t tokens = out->tokens - before;
+    const uint64_t of_probes = seen->tokens > 0 && seen->tokens < tokens
+                                   ? seen->tokens
+                                   : guess_probe_tokens(&both, tokens);
+    out->tokens -= of_probes;
+    route->probe_tokens += of_probes;
+    out->truncated.len = out->truncated.len > 0 ? len : 0;
+    remember(route, e->cache, out->vectors + (len * out->dim), seen);
+    return SHOAL_OK;
+}
+
+/* A call of their own costs little at a worker, and in the background, whose requests are whole
+ * batches that nobody waits for. */
+static bool takes_probes_along(const struct model_route *route, const struct embed_request *r)
+{
+    return route->model.provider[0] != '\0' && !r->are_images &&
+           r->wait.flow != EMBED_FLOW_BACKGROUND &&
+           r->len + FINGERPRINT_PROBES_LEN <= WIRE_TEXTS_MAX;
+}
+
 static enum shoal_err attempt_embed(struct model_route *route, void *arg, struct errbuf *why)
 {
     const struct embedding *e = arg;
     const struct embed_request *r = e->request;
     const bool is_verbatim = r->body.len > 0;
+    const bool is_checked = !is_verbatim && r->fingerprint != NULL && r->fingerprint[0] != '\0';
+    struct seen_fingerprint seen = recall(route, e->cache);
+    const bool has_probes = is_checked && takes_probes_along(route, r) &&
+                            is_check_due(route, &seen, r);
     const uint64_t before = e->out->tokens;
-    const enum shoal_err rc = (is_verbatim ? embed_verbatim : embed_on)(route, r, e->arena, e->out,
-                                                                        why);
+    const enum shoal_err rc = has_probes    ? embed_with_probes(route, e, &seen, why)
+                              : is_verbatim ? embed_verbatim(route, r, e->arena, e->out, why)
+                                            : embed_on(route, r, e->arena, e->out, why);
     route->usage.input = e->out->tokens - before;
     TRY(rc);
     model_meter_texts(&route->meter, r->len, route->usage.input);
-    return !is_verbatim && r->fingerprint != NULL && r->fingerprint[0] != '\0'
-               ? check(route, e->cache, r, why)
-               : SHOAL_OK;
+    if (!is_checked) {
+        return SHOAL_OK;
+    }
+    if (!has_probes) {
+        seen = recall(route, e->cache); /* The call may have taken long, or told a new dimension. */
+        if (is_check_due(route, &seen, r)) {
+            TRY(probe_and_remember(route, e->cache, r->wait.flow, &seen, why));
+        }
+    }
+    return compare(route, r, &seen, why);
 }
 
 enum shoal_err model_router_embed(struct model_router *router, const struct embed_request *request,

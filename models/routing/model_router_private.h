@@ -18,6 +18,7 @@
 struct seen_fingerprint {
     char key[MODEL_ROUTER_NAME_MAX + MODEL_NAME_MAX + 16]; /* the place and the model */
     struct embedder_fingerprint fingerprint;
+    uint64_t tokens; /* of the probes; 0: not known */
     uint64_t at_ns;
 };
 
@@ -73,6 +74,8 @@ struct model_router {
     struct zone_set zones;     /* where its calls may go */
     struct model_trail *trail; /* may be NULL */
     atomic_bool *has_waited;   /* that of its request (query_stats); may be NULL */
+    /* That of its request (query_context). */
+    uint64_t download_deadline_ns;
     /* A caller sets these in a copy of its view, for one call. Both may be NULL. */
     struct model_fallback *fallback;
     struct model_bill *bill;

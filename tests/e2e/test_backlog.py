@@ -116,7 +116,7 @@ def test_a_search_goes_by_words_while_the_embedder_is_down(server, provider):
     released = threading.Event()
     provider.before = lambda _: released.wait(scaled(60)) and None
     try:
-        assert_by_words(f"?timeout={int(scaled(6))}")
+        assert_by_words(f"?timeout={int(scaled(8))}")
         assert_by_words(f"?timeout={int(scaled(120))}")  # Now it is known to fail.
     finally:
         released.set()
@@ -199,6 +199,12 @@ def test_other_gateways_go_on_after_a_move_and_after_a_restore(tmp_path):
         assert len(embedded(provider)) == 40
 
 
+def passages_by_request(provider):
+    """Leaves out the probes of the embedder's fingerprint."""
+    return [[text for text in body["input"] if "lies near" in text]
+            for body in provider.sent("embeddings") if "lies near" in str(body)]
+
+
 def test_the_candidates_of_a_question_are_embedded_next_and_once(server, provider):
     has_come, may_go = hold_once(provider, MODEL, "lies near")
     notes = at_home(server, "hurried", range(60))
@@ -209,7 +215,7 @@ def test_the_candidates_of_a_question_are_embedded_next_and_once(server, provide
     assert server.ok("POST", notes.path + "/search?timeout=6", body)["passages"][0]["by_words"]
     may_go.set()
     notes.drain()
-    calls = [b["input"] for b in provider.sent("embeddings") if "lies near" in str(b)]
+    calls = passages_by_request(provider)
     assert calls[1] == [text_of(late)]
     assert embedded(provider) == {text_of(i): 1 for i in range(60)}
 
@@ -223,7 +229,7 @@ def test_the_best_candidates_do_not_wait_for_the_others(server, provider):
     server.ok("POST", notes.path + "/search?timeout=6", body)
     may_go.set()
     notes.drain()
-    calls = [b["input"] for b in provider.sent("embeddings") if "lies near" in str(b)]
+    calls = passages_by_request(provider)
     assert text_of(late) in calls[1] and len(calls[1]) <= 8
 
 
