@@ -22,8 +22,10 @@
 /* name, stable word */
 #define ERR_CAUSE_LIST(X)                                                 \
     X(ERR_CAUSE_NONE, "")                                                 \
-    /* A model cannot be fetched or loaded, until somebody fixes that. */ \
+    /* A model cannot be loaded, until somebody fixes that. */            \
     X(ERR_CAUSE_MODEL_FAILED, "model_failed")                             \
+    /* A model is not on the machine, and its download has failed. */     \
+    X(ERR_CAUSE_MODEL_MISSING, "model_missing")                           \
     /* A model is being fetched. */                                       \
     X(ERR_CAUSE_MODEL_COMING, "model_downloading")                        \
     /* No worker or provider has a model of the name. */                  \

@@ -183,6 +183,7 @@ static const char *print_fields(const struct http_exchange *r, struct buf *out)
     if (r->field != NULL) {
         (void)buf_printf(out, "\n%s", r->field);
     }
+    (void)buf_append_str(out, "\nPrefer: wait=0"); /* client/download_wait.h does the waiting. */
     if (session[0] != '\0') {
         (void)buf_printf(out, "\n" SESSION_FIELD ": %s", session);
     }

@@ -72,10 +72,25 @@ static enum shoal_err start_generator(struct embedded_models *m, struct errbuf *
     child_url(m->dir, "generator.sock", url);
     const char *model = m->model_option[0] != '\0' ? m->model_option : NULL;
     const char *const argv[] = {
-        program,          "--roles",     "generator", "--join",      front_nng_url(m->front),
-        "--nng",          url,           "--http",    "off",         "--name",
-        GENERATOR_NAME,   "--advertise", "off",       "--log-level", "warn",
-        "--provider=off", model,         NULL,
+        program,
+        "--roles",
+        "generator",
+        "--join",
+        front_nng_url(m->front),
+        "--nng",
+        url,
+        "--http",
+        "off",
+        "--name",
+        GENERATOR_NAME,
+        "--advertise",
+        "off",
+        "--log-level",
+        "warn",
+        "--provider=off",
+        "--prefetch=none",
+        model,
+        NULL,
     };
     /* The process would end over a wrong variable, and requests would wait for it in vain. */
     struct options options;

@@ -7,6 +7,7 @@
 #include "base/point/distance.h"
 #include "base/point/embedder_name.h"
 #include "base/scope.h"
+#include "client/download_wait.h"
 
 #include <string.h>
 
@@ -182,13 +183,6 @@ static struct json_kv dim_member(const struct handle_embedder *e, struct json_va
     return KV_IF(dim > 0 && !has(body, "dimensions"), KV("dimensions", dim));
 }
 
-static enum shoal_err send_body(struct shoal *db, const char *method, const char *path,
-                                struct slice body, char **json, struct errbuf *why)
-{
-    return db->backend->ops->call(db->backend, method, path, body,
-                                  handle__terms(db, db->timeout_ms), json, why);
-}
-
 /* --- queries ---------------------------------------------------------------------------------- */
 
 static struct slice text_of_query(struct json_value body)
@@ -282,7 +276,7 @@ static enum shoal_err send_write(const struct embedded_write *write, char **json
                         KV_IF(vectors->len > strlen("[]"), KV_RAW("vectors", buf_slice(vectors)))),
                &body));
     vectors->len--;
-    return send_body(write->db, write->method, write->path, buf_slice(&body), json, why);
+    return download_wait_call(write->db, write->method, write->path, buf_slice(&body), json, why);
 }
 
 /* The server makes a missing collection only if it is told the dimension. */
@@ -368,11 +362,11 @@ enum shoal_err embedder__call(struct shoal *db, const char *method, const char *
     const enum embedded_route route = e != NULL ? route_of(method, path) : ROUTE_OTHER;
     if (route == ROUTE_QUERY) {
         TRY(embedder__complete_query(db, body, &whole, why));
-        return send_body(db, method, path, buf_slice(&whole), json, why);
+        return download_wait_call(db, method, path, buf_slice(&whole), json, why);
     }
     TRY(route != ROUTE_OTHER ? parse_body(e, body, &doc) : SHOAL_OK);
     if (doc == NULL) {
-        return send_body(db, method, path, body, json, why);
+        return download_wait_call(db, method, path, body, json, why);
     }
     const struct json_value given = json_root(doc);
     if (route == ROUTE_WRITE) {
@@ -380,9 +374,9 @@ enum shoal_err embedder__call(struct shoal *db, const char *method, const char *
                                   why);
     }
     if (has(given, "vectors") || has(given, "init_from")) { /* These settle the embedder. */
-        return send_body(db, method, path, body, json, why);
+        return download_wait_call(db, method, path, body, json, why);
     }
     TRY(has(given, "dimensions") ? SHOAL_OK : learn_dim(e, why));
     TRY(extend(e, given, JSON_KVS(dim_member(e, given)), &whole));
-    return send_body(db, method, path, buf_slice(&whole), json, why);
+    return download_wait_call(db, method, path, buf_slice(&whole), json, why);
 }

@@ -36,6 +36,8 @@ struct shoal {
     atomic_bool latest; /* shoal_read_latest */
     bool partial;       /* shoal_partial */
     struct handle_embedder *embedder; /* client/embedder.h; NULL: none */
+    /* Its user waits for downloads, in the place of client/download_wait.h. */
+    bool shows_downloads;
 };
 
 static inline struct backend_terms handle__terms(const struct shoal *db, uint32_t timeout_ms)

@@ -9,6 +9,7 @@
 #include "base/percent.h"
 #include "base/scope.h"
 #include "client/block.h"
+#include "client/download_wait.h"
 #include "client/embedder.h"
 #include "client/handle.h"
 #include "wire/acting.h"
@@ -522,6 +523,8 @@ struct client_listener {
     bool (*event)(void *arg, const char *json);
     void *arg;
     bool is_polled;
+    bool has_begun; /* An event has been handed on, so the request cannot be repeated. */
+    struct download_wait download;
     enum shoal_err rc;
     struct errbuf *why;
 };
@@ -558,6 +561,8 @@ static bool on_piece(void *arg, struct slice json)
         l->rc = SHOAL_ENOMEM;
         return false;
     }
+    download_wait_hide(&l->download);
+    l->has_begun = true;
     bool more = l->event(l->arg, text);
     mem_free(text);
     return more;
@@ -584,10 +589,16 @@ int shoal_ask(struct shoal *db, const char *collection, const char *json_request
     if (rc != SHOAL_OK) {
         return handle__finish(rc, &err, why);
     }
-    struct client_listener l = {
-        .event = event, .arg = arg, .is_polled = (flags & SHOAL_ASK_POLL) != 0, .why = &err
-    };
-    rc = db->backend->ops->stream(db->backend, "POST", path, buf_slice(&body),
-                                  handle__terms(db, db->timeout_ms), on_piece, &l, &err);
-    return handle__finish(l.rc != SHOAL_OK ? l.rc : rc, &err, why);
+    struct client_listener l = { .event = event,
+                                 .arg = arg,
+                                 .is_polled = (flags & SHOAL_ASK_POLL) != 0,
+                                 .download.db = db,
+                                 .why = &err };
+    do {
+        l.rc = SHOAL_OK;
+        rc = db->backend->ops->stream(db->backend, "POST", path, buf_slice(&body),
+                                      handle__terms(db, db->timeout_ms), on_piece, &l, &err);
+        rc = l.rc != SHOAL_OK ? l.rc : rc;
+    } while (!l.has_begun && download_wait_again(&l.download, &rc, &err));
+    return handle__finish(rc, &err, why);
 }

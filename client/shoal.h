@@ -88,6 +88,14 @@ struct shoal_error {
 /* Tells of the last call that has failed on the calling thread, as errno does. */
 struct shoal_error shoal_last_error(void);
 
+/* A call whose model is being downloaded waits for that, for its timeout at most. It then fails
+ * with the cause "model_downloading", and has done nothing. With `watch`, all calls of the process
+ * wait without a limit instead. It is called on the waiting thread a few times a second with a
+ * sentence on the progress, and with NULL at the end. False ends the call with SHOAL_E_CANCELED.
+ * Set it while no call is under way. shoal_ingest, shoal_add and shoal_mirror always wait, and tell
+ * their own callback by SHOAL_NOTE_DOWNLOAD. */
+void shoal_on_download(bool (*watch)(void *arg, const char *state), void *arg);
+
 /* `options` may be NULL. Over the network it returns at once; the first call connects.
  * SHOAL_E_UNSUPPORTED: models are chosen for a server, or a key is given for a data directory. */
 int shoal_open(const char *url, const struct shoal_options *options, struct shoal **out, char *why);

@@ -51,7 +51,7 @@ struct served_model {
     uint32_t version;          /* of the calls that it takes; gateways of 0.6.0 choose by it */
     bool asleep;       /* It is not in memory, so the next request waits until it is loaded. */
     bool is_on_demand; /* Its download begins with the first request for it. */
-    bool is_awaited;   /* It is missing, and will then be the default language model. */
+    bool is_awaited;   /* It is a language model that is missing, so its size is not known. */
     /* How far its download is, or "failed". Empty: it is on demand, or the worker has the file. */
     char fetch[SERVED_MODEL_FETCH_MAX];
     char device[MODEL_DEVICE_MAX + 1]; /* the GPUs that it is on; empty for the CPU, and asleep */

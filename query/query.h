@@ -68,12 +68,31 @@ struct query_context {
     struct query_stats *stats; /* NULL: not told */
     const struct zone_set *zones; /* where the tenant's texts may go; NULL: anywhere */
     struct model_trail *trail;    /* notes the places that models ran at; NULL: not told */
+    /* Calls of a model that is being downloaded wait for it until this time; 0: they do not. */
+    uint64_t download_deadline_ns;
 };
 
 /* Returns whether a call has failed since a shard did not answer. No fallback may hide that. */
 static inline bool query_lacks_shard(enum shoal_err rc, const struct errbuf *why)
 {
     return rc != SHOAL_OK && err_has_cause(why, ERR_CAUSE_SHARD_MISSING);
+}
+
+/* Returns whether a call has failed since its model is not on the machine yet. No fallback may hide
+ * that, but a caller who accepts a partial result goes on once the download has failed. */
+static inline bool query_lacks_model(const struct query_context *ctx, enum shoal_err rc,
+                                     const struct errbuf *why)
+{
+    return rc != SHOAL_OK &&
+           (err_has_cause(why, ERR_CAUSE_MODEL_COMING) ||
+            (err_has_cause(why, ERR_CAUSE_MODEL_MISSING) && ctx->partial == NULL));
+}
+
+/* Returns whether the failure is one of these two. */
+static inline bool query_forbids_fallback(const struct query_context *ctx, enum shoal_err rc,
+                                          const struct errbuf *why)
+{
+    return query_lacks_shard(rc, why) || query_lacks_model(ctx, rc, why);
 }
 
 /* Returns whether the caller may go on without a read that has failed in this way. */

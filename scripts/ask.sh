@@ -24,8 +24,9 @@ elif [ ! -e "$folder" ]; then
     exit 2
 fi
 [[ $folder == /* || $folder == ./* ]] || folder=./$folder # A bare word would name a collection.
-# The programs fetch the other encoders themselves, in the background or when a question needs them.
-SHOAL_LEAVE_OUT="later second chat" "$root/scripts/build.sh" >&2
+# The programs fetch the other encoders themselves, when a question needs them.
+export SHOAL_LEAVE_OUT="later second chat"
+"$root/scripts/build.sh" >&2
 [ -n "${1:-}" ] || printf '\nAsking the manual in docs/: %s\n\n' "$question" >&2
 ask() {
     "$root/build/bin/shoal" ask "$@" "$folder" -- "$question"
@@ -42,6 +43,6 @@ else
     ask || status=$?
 fi
 [ -n "${1:-}" ] || printf '\nTo ask your own files:\n\n    %s\n' "$example" >&2
-SHOAL_LEAVE_OUT="later second" "$root/scripts/build.sh" rest >&2
+"$root/scripts/build.sh" rest >&2
 ! $needs_writer || ask || status=$?
 exit "$status"

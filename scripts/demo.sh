@@ -141,17 +141,13 @@ limit_a_tenant() {
     [[ $statuses == *200*429 ]] || die "the tenant was not limited"
 }
 
-# The quick build has no language model, so this comes last. The first question begins the download.
+# The quick build has no language model, so this comes last. The question waits for the download.
 let_the_model_write() {
     wait_for_model generator
     if ! shoal status | grep -q "^model .*$WRITER"; then
         let_the_small_model_write
         return
     fi
-    while shoal ask "$COLLECTION" "$EVERYDAY_QUESTION" --json | grep '"awaits_model"' >/dev/null; do
-        shoal status | grep "^model .*$WRITER" >&2
-        sleep 10
-    done
     ask "$EVERYDAY_QUESTION"
     grep -q "written by $WRITER" "$DATA/answer.txt" || die "the language model did not write"
 }

@@ -208,16 +208,16 @@ static enum shoal_err take_answer(struct sender *s, const struct send_text *cons
     return SHOAL_OK;
 }
 
-/* Tells why it waits. While the reason changes, as when a model is being fetched, something goes
- * on, and there is no end to the patience. */
+/* Tells why it waits. While the reason changes or a model is being fetched, something goes on, and
+ * there is no end to the patience. */
 static void tell_wait(struct sender *s, struct patience *patience, char told[ERRBUF_TEXT_MAX],
                       enum shoal_err rc, const struct errbuf *why)
 {
     const char *text = err_why(why, rc);
-    if (strcmp(told, text) == 0) {
+    const bool is_download = err_has_cause(why, ERR_CAUSE_MODEL_COMING);
+    if (strcmp(told, text) == 0 && !is_download) {
         return;
     }
-    const bool is_download = err_has_cause(why, ERR_CAUSE_MODEL_COMING);
     report_note_of(s->report, is_download ? NOTE_DOWNLOAD : NOTE_OTHER, NULL, text);
     if (told[0] == '\0' && !is_download) {
         report_note(s->report, NULL, "trying again for two minutes");
@@ -288,13 +288,18 @@ static enum shoal_err await_vectors(struct sender *s, const struct send_text *co
         if (rc != SHOAL_OK && !patience_helps((int)rc)) {
             return err_repeat(why, rc, &problem);
         }
-        if (left < least || err_has_cause(&problem, ERR_CAUSE_MODEL_COMING)) {
+        const bool is_download = err_has_cause(&problem, ERR_CAUSE_MODEL_COMING);
+        if (is_download) {
+            report_note_of(s->report, NOTE_DOWNLOAD, NULL, problem.text);
+        }
+        if (left < least || is_download) {
             advanced_ms = clock_mono_ms(clock);
         }
         least = left < least ? left : least;
         const bool has_problem = problem.text[0] != '\0';
-        if (clock_mono_ms(clock) - advanced_ms >
-            (has_problem ? s->to->wait_ms : STORE_TIMEOUT_MS)) {
+        if ((left > 0 && err_has_cause(&problem, ERR_CAUSE_MODEL_MISSING)) ||
+            clock_mono_ms(clock) - advanced_ms >
+                (has_problem ? s->to->wait_ms : STORE_TIMEOUT_MS)) {
             (void)err_set(why, SHOAL_EUNAVAILABLE,
                           "%s is stored, but %" PRIu64 " passages still wait for their vectors%s%s",
                           texts[0]->file->id, left, has_problem ? ": " : "", problem.text);
@@ -403,7 +408,8 @@ static enum shoal_err put(struct sender *s, const struct send_text *texts, size_
     for (bool again = true; again;) {
         rc = call_unless_withdrawn(s, texts, len, why);
         again = rc != SHOAL_ETIMEOUT && !is_grown(s, texts, len) && patience_helps((int)rc) &&
-                !err_has_cause(why, ERR_CAUSE_MODEL_FAILED) && !report_is_canceled(s->report) &&
+                !err_has_cause(why, ERR_CAUSE_MODEL_FAILED) &&
+                !err_has_cause(why, ERR_CAUSE_MODEL_MISSING) && !report_is_canceled(s->report) &&
                 (!s->to->is_strict || err_has_cause(why, ERR_CAUSE_MODEL_COMING));
         if (again) {
             tell_wait(s, &patience, told, rc, why);
@@ -416,8 +422,12 @@ static enum shoal_err put(struct sender *s, const struct send_text *texts, size_
 /* --- the threads ---------------------------------------------------------------------------- */
 
 /* Whether it may be about one document, or about how many there are. */
-static bool is_of_documents(enum shoal_err rc)
+static bool is_of_documents(enum shoal_err rc, const struct errbuf *why)
 {
+    if (err_has_cause(why, ERR_CAUSE_EMBEDDER) || err_has_cause(why, ERR_CAUSE_VECTOR_MISSING) ||
+        err_has_cause(why, ERR_CAUSE_VECTOR_DIM)) {
+        return false;
+    }
     return rc == SHOAL_EINVAL || rc == SHOAL_EVALIDATION || rc == SHOAL_ECONFLICT ||
            rc == SHOAL_ESESSION || rc == SHOAL_EPARSE || rc == SHOAL_ETOOBIG ||
            rc == SHOAL_EUNSUPPORTED || rc == SHOAL_ETIMEOUT;
@@ -440,7 +450,7 @@ static enum shoal_err send(struct sender *s, const struct send_text *texts, size
     }
     if (is_grown(s, texts, len)) {
         s->stays_small = true;
-    } else if (!is_of_documents(rc) || len == 0 || s->to->is_strict) {
+    } else if (!is_of_documents(rc, why) || len == 0 || s->to->is_strict) {
         return rc;
     }
     if (len > 1) {

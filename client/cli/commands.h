@@ -42,8 +42,6 @@ struct cli_module {
     /* Runs a command on the folder of these paths, and gives its exit code. */
     int (*run_on_paths)(const struct cli *cli, const char *const *paths, size_t len,
                         int (*run)(struct cli *cli));
-    /* Runs before the engine of a data directory is closed. */
-    void (*finish)(const struct cli *cli);
 };
 extern const struct cli_module cli_module;
 

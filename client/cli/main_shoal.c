@@ -99,10 +99,6 @@ static int run_on_url(struct cli *cli, const struct cli_command *command)
     }
     shoal_read_latest(cli->db, cli->latest);
     const int code = arguments_run(cli, command, false);
-    if (strncmp(url, "file://", strlen("file://")) == 0 && !command->lasts &&
-        cli_module.finish != NULL) {
-        cli_module.finish(cli);
-    }
     shoal_close(cli->db);
     return code;
 }

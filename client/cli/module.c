@@ -2,6 +2,7 @@
 #include "client/cli/arguments.h"
 #include "client/cli/commands.h"
 #include "client/cli/core/terminal.h"
+#include "client/cli/display/download_line.h"
 #include "client/cli/folders/refresh.h"
 #include "client/cli/folders/settings_file.h"
 #include "client/cli/models/model.h"
@@ -82,6 +83,12 @@ static int export_settings(const struct cli *cli)
     return rc != SHOAL_OK && is_local ? cli_fail(err_why(&why, rc)) : CLI_OK;
 }
 
+static int prepare(const struct cli *cli)
+{
+    shoal_on_download(download_line_show, NULL);
+    return export_settings(cli);
+}
+
 static bool is_local(const struct cli *cli)
 {
     return (cli->command == &cli_model_command && !cli_model_asks_server(cli)) ||
@@ -93,8 +100,7 @@ const struct cli_module cli_module = {
     .about = about,
     .summary = summary,
     .print_first_screen = print_first_screen,
-    .prepare = export_settings,
+    .prepare = prepare,
     .is_local = is_local,
     .run_on_paths = cli_run_on_paths,
-    .finish = cli_finish_fetch,
 };

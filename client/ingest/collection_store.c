@@ -37,7 +37,9 @@ static enum shoal_err call(const struct document_store *s, enum store_operation 
         return handle__call(whole_of(s)->db, "POST", s->collection, "/points/count", request, doc,
                             reply, why);
     }
-    return call_v1(s, whole_of(s)->db,
+    struct shoal db = *whole_of(s)->db;
+    db.shows_downloads = true; /* sync/send.c */
+    return call_v1(s, &db,
                    operation == STORE_PUT                                        ? "PUT"
                    : operation == STORE_BACKLOG || operation == STORE_CONVERTERS ? "GET"
                                                                                  : "POST",

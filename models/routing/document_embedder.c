@@ -1,14 +1,9 @@
 #include "models/routing/document_embedder.h"
 
 #include "base/log.h"
-#include "base/mem.h"
-#include "base/scope.h"
 #include "models/best_embedder.h"
 #include "models/routing/model_router_registry.h"
-#include "slm/hub/pull.h"
 
-#define HUB_WAIT_NS UINT64_C(10000000000)
-#define LOOK_NS UINT64_C(100000000)
 #define DOCUMENT_EMBEDDER_DIM 384
 
 /* Shoal's own embedders, from the best. */
@@ -81,67 +76,21 @@ static bool find_at_workers(struct model_router *router, const char *name, struc
            model_router_find(router, MODEL_EMBEDDER, slice_from_str(name), out, NULL) == SHOAL_OK;
 }
 
-static bool has_file_below(struct model_router *router, enum rank rank)
+/* Returns what keeps the embedder from serving now or after its download, or NULL. A download that
+ * has failed is no obstacle: the collection would keep the lesser model for good. */
+static const char *find_obstacle(struct model_router *router, enum rank rank)
 {
     struct served_model model;
-    for (size_t i = rank + 1; i < RANKS; i++) {
-        if (find_at_workers(router, ranked[i], &model) && served_model_has_file(&model)) {
-            return true;
-        }
+    if (!find_at_workers(router, ranked[rank], &model)) {
+        return "is not installed, or has too little memory";
     }
-    return false;
-}
-
-/* A model may wait for its turn behind another one, so any download shows that the hub answers. */
-static bool hub_answers(struct model_router *router)
-{
-    SCOPED(mem_free) struct served_model *list = mem_array(MODEL_ROUTER_LISTED_MAX, sizeof(*list));
-    const size_t len = list == NULL ? 0 : model_router_list(router, list, MODEL_ROUTER_LISTED_MAX);
-    for (size_t i = 0; i < len; i++) {
-        const char *fetch = list[i].fetch;
-        if (fetch[0] != '\0' && !pull_awaits_hub(fetch) && strcmp(fetch, PULL_GIVEN_UP) != 0) {
-            return true;
-        }
-    }
-    return false;
-}
-
-/* Returns what keeps the embedder from serving now or after its download, or NULL. */
-static const char *find_obstacle(struct model_router *router, enum rank rank,
-                                 struct model_wait wait)
-{
-    struct served_model model;
-    struct embedder_fingerprint unused;
-    while (find_at_workers(router, ranked[rank], &model)) {
-        if (model.trouble[0] != '\0') {
-            return "cannot be loaded";
-        }
-        /* While the others are still to be fetched too, the hub's answer would decide nothing. */
-        if (served_model_has_file(&model) || !has_file_below(router, rank)) {
-            return NULL;
-        }
-        const uint64_t next_ns = clock_mono_ns(router->clock) + LOOK_NS;
-        const bool has_failed = strcmp(model.fetch, PULL_GIVEN_UP) == 0;
-        if (!has_failed && hub_answers(router)) {
-            return NULL;
-        }
-        if (has_failed || next_ns > wait.deadline_ns) {
-            return "cannot be fetched";
-        }
-        if (model.is_on_demand) { /* The request is refused, and begins the download. */
-            (void)!model_router_fingerprint(router, slice_from_str(ranked[rank]), wait, &model,
-                                            &unused, NULL);
-        }
-        clock_pause_until(router->clock, next_ns);
-    }
-    return "is not installed, or has too little memory";
+    return model.trouble[0] != '\0' ? "cannot be loaded" : NULL;
 }
 
 /* --- choices ---------------------------------------------------------------------------------- */
 
 enum shoal_err document_embedder_choose(struct model_router *router, struct slice asked,
-                                        struct model_wait wait, struct embedder_choice *out,
-                                        struct errbuf *why)
+                                        struct embedder_choice *out, struct errbuf *why)
 {
     struct served_model first;
     *out = (struct embedder_choice){ .name = find_named(router->registry, asked) };
@@ -152,11 +101,9 @@ enum shoal_err document_embedder_choose(struct model_router *router, struct slic
     if (first.provider[0] != '\0' || strcmp(first.name, SMALL_EMBEDDER) != 0) {
         return SHOAL_OK;
     }
-    const uint64_t until_ns = clock_mono_ns(router->clock) + HUB_WAIT_NS;
-    wait.deadline_ns = until_ns < wait.deadline_ns ? until_ns : wait.deadline_ns;
     const char *passed = NULL;
     for (enum rank rank = wanted_rank(router->registry, asked); rank < RANK_SMALL; rank++) {
-        const char *obstacle = find_obstacle(router, rank, wait);
+        const char *obstacle = find_obstacle(router, rank);
         if (obstacle == NULL) {
             *out = (struct embedder_choice){ slice_from_str(ranked[rank]), passed };
             return SHOAL_OK;

@@ -2,8 +2,9 @@
  *
  * The collection's own choice comes first. Then comes the operator's: --document-embedder, a
  * provider's default, or another first embedder than Shoal's own. Otherwise it is the first of
- * LARGE_EMBEDDER, DOCUMENT_EMBEDDER and SMALL_EMBEDDER that a worker of the collection has or can
- * fetch. FAST_EMBEDDER_WORD, from either side, only takes the first of these three away.
+ * LARGE_EMBEDDER, DOCUMENT_EMBEDDER and SMALL_EMBEDDER that a worker of the collection lists,
+ * whether or not it has been downloaded. FAST_EMBEDDER_WORD, from either side, only takes the first
+ * of these three away.
  *
  * Threads: any. */
 #ifndef SHOAL_MODELS_ROUTING_DOCUMENT_EMBEDDER_H
@@ -29,11 +30,10 @@ void document_embedder_set_absent(struct model_router *router, const char *cause
 bool document_embedder_describe_absent(const struct model_router *router, struct slice asked,
                                        struct served_model *out);
 
-/* `asked` may be empty. The name lives as long as that and the router. The call may begin a
- * download, and waits a few seconds, but not past the deadline, for the hub to answer. Errors are
- * those of model_router_find. */
+/* `asked` may be empty. The name lives as long as that and the router. Errors are those of
+ * model_router_find. */
 SHOAL_MUST_CHECK enum shoal_err document_embedder_choose(struct model_router *router,
-                                                         struct slice asked, struct model_wait wait,
+                                                         struct slice asked,
                                                          struct embedder_choice *out,
                                                          struct errbuf *why);
 

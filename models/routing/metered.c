@@ -98,7 +98,7 @@ void metered_note_embedder(const struct model_router *router, const struct colle
         !zone_set_is_within(&c->zones, &router->zones)) {
         return; /* A request with narrower zones may fail where all others succeed. */
     }
-    if (rc == SHOAL_OK) {
+    if (rc == SHOAL_OK || err_has_cause(why, ERR_CAUSE_MODEL_COMING)) {
         problem_clear(router->directory, PROBLEM_EMBEDDER, c->name, c->embedder);
     } else if (rc == SHOAL_EUNAVAILABLE || rc == SHOAL_ETIMEOUT || rc == SHOAL_ELIMITED ||
                rc == SHOAL_EPROTO || rc == SHOAL_EIO || rc == SHOAL_ECONFLICT) {

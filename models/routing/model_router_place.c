@@ -10,10 +10,13 @@
  * While a call has somewhere else to go, it asks each place once and defers one that is paused or
  * rate limited. It comes back to those last.
  *
+ * If only a worker that is still downloading the model is left, the call waits and begins again.
+ *
  * A place outside the view's zones is never on the list. Every attempt passes through this file,
  * which checks that once more and notes the place in the request's trail. */
 #include "base/hash.h"
 #include "base/log.h"
+#include "base/turnstile.h"
 #include "models/providers/provider_models.h"
 #include "models/routing/alias_plan.h"
 #include "models/routing/model_bill.h"
@@ -34,6 +37,9 @@
 #define GENERATIONS_MAX 96
 #define WORKER_CALLS_MAX 64
 #define PROVIDER_CALLS_MAX 32
+/* So many calls look whether their model has been downloaded. Further ones queue behind them. */
+#define DOWNLOAD_WAITERS_MAX 32
+#define DOWNLOAD_LOOK_NS (250 * NS_PER_MS)
 
 /* --- views ------------------------------------------------------------------------------------ */
 
@@ -42,7 +48,8 @@ static struct model_router *view_for(struct model_router *router, enum router_re
 {
     struct model_router *plain = model_router__view(router, reach);
     const struct zone_set both = zone_set_intersect(zones, ctx->zones);
-    if (!both.is_limited && ctx->trail == NULL && router->registry->wait_ns == 0) {
+    if (!both.is_limited && ctx->trail == NULL && router->registry->wait_ns == 0 &&
+        ctx->download_deadline_ns == 0) {
         return plain;
     }
     struct model_router *view = arena_alloc(ctx->arena, sizeof(*view));
@@ -52,6 +59,7 @@ static struct model_router *view_for(struct model_router *router, enum router_re
     *view = *plain;
     view->zones = both;
     view->trail = ctx->trail;
+    view->download_deadline_ns = ctx->download_deadline_ns;
     view->has_waited = ctx->stats == NULL ? NULL : &ctx->stats->has_waited;
     return view;
 }
@@ -210,11 +218,15 @@ void model_router__attempt(const struct model_router *router, const struct model
                       &route->model);
     const enum shoal_err rc = call->attempt(route, call->arg, why);
     model_meter_end(&route->meter, rc);
-    note_outcome(router, call, route, &guard, rc, why);
+    const bool is_downloading = rc != SHOAL_OK && err_has_cause(why, ERR_CAUSE_MODEL_COMING);
+    if (!is_downloading) { /* That is no failure of the model or of its worker. */
+        note_outcome(router, call, route, &guard, rc, why);
+    }
     model_bill_add(router, route);
     run->rc = rc;
     run->was_tried = true;
     run->is_over = (rc != SHOAL_EUNAVAILABLE && rc != SHOAL_ECONFLICT) || route->is_last;
+    route->is_last |= is_downloading; /* A worker that had the file would have been chosen. */
     run->needs_worker = route->needs_worker;
     keep_name(run, &route->model);
 }
@@ -487,8 +499,8 @@ static enum shoal_err explain(struct model_router *router, const struct placemen
 
 /* --- the whole -------------------------------------------------------------------------------- */
 
-enum shoal_err model_router__run_model(struct model_router *router, const struct model_call *call,
-                                       struct errbuf *why)
+static enum shoal_err run_at_places(struct model_router *router, const struct model_call *call,
+                                    struct errbuf *why)
 {
     const bool is_forwarded = router->reach == REACH_FORWARDED;
     /* Another process reaches a provider only by "MODEL@PROVIDER", which its router sends only for
@@ -535,6 +547,43 @@ enum shoal_err model_router__run_model(struct model_router *router, const struct
     return run.was_tried || run.is_over || run.rc != SHOAL_EUNAVAILABLE
                ? run.rc
                : explain(router, &call->wanted, why);
+}
+
+/* Waits a moment for a download. Returns false at `until_ns`, or when the router stops. */
+static bool pause_for_download(struct model_router *router, uint64_t until_ns)
+{
+    struct worker_registry *r = router->registry;
+    const uint64_t next_ns = clock_mono_ns(r->clock) + DOWNLOAD_LOOK_NS;
+    SCOPED_LOCK(&r->mutex);
+    while (next_ns < until_ns && !r->is_stopped &&
+           clock_wait_until(r->clock, &r->changed, &r->mutex, next_ns)) {
+    }
+    return next_ns < until_ns && !r->is_stopped;
+}
+
+/* The wait leaves half of the call's own time for its work. */
+enum shoal_err model_router__run_model(struct model_router *router, const struct model_call *call,
+                                       struct errbuf *why)
+{
+    const uint64_t half_ns = (clock_mono_ns(router->clock) / 2) + (call->deadline_ns / 2);
+    const uint64_t until_ns = half_ns < router->download_deadline_ns ? half_ns
+                                                                     : router->download_deadline_ns;
+    const bool may_wait = until_ns > 0 && !has_fallback(router);
+    SCOPED(turnstile_leave) struct turnstile *place = NULL;
+    for (bool is_first = true;; is_first = false) {
+        const enum shoal_err rc = run_at_places(router, call, why);
+        if (rc == SHOAL_OK || !may_wait || !err_has_cause(why, ERR_CAUSE_MODEL_COMING)) {
+            return rc;
+        }
+        if (is_first && turnstile_enter(call->wanted.kind, DOWNLOAD_WAITERS_MAX, "a download",
+                                        router->clock, until_ns, &place, NULL) != SHOAL_OK) {
+            return rc;
+        }
+        if (!pause_for_download(router, until_ns)) {
+            return rc;
+        }
+        err_clear(why);
+    }
 }
 
 /* --- lists ------------------------------------------------------------------------------------ */

@@ -164,20 +164,6 @@ static bool is_below(const char *dir, const char *path)
     return len > 0 && strncmp(path, dir, len) == 0 && path[len] == '/';
 }
 
-/* Returns the slot of a language model that serves until the default one has come, or else 0. */
-static size_t find_stand_in(const struct model_cache *cache)
-{
-    const struct model_cache_slot *first = cache->models;
-    for (size_t i = 1;
-         i < cache->len && model_cache__is_awaited(first) && first->state == SLOT_MISSING; i++) {
-        if (cache->models[i].file.kind == MODEL_GENERATOR &&
-            cache->models[i].state != SLOT_MISSING) {
-            return i;
-        }
-    }
-    return 0;
-}
-
 enum shoal_err model_cache_open(const struct model_cache_config *config, struct model_cache **out)
 {
     const struct models *models = config->models;
@@ -219,10 +205,10 @@ enum shoal_err model_cache_open(const struct model_cache_config *config, struct 
             model_cache__set_fetch_state(m, PULL_WAITING);
             /* Under --model-keys no request is sent to a worker that lacks the file. */
             m->is_on_demand = m->file.is_on_demand && trusted_keys_allow(cache->keys, "");
+            m->is_prefetched = !m->is_on_demand;
         }
     }
     cache->first_len = cache->len;
-    cache->front = find_stand_in(cache);
     return SHOAL_OK;
 }
 
@@ -256,7 +242,7 @@ static struct model_cache_slot *find_model(struct model_cache *cache, enum model
                                            struct slice name)
 {
     for (size_t i = 0; i < cache->len; i++) {
-        struct model_cache_slot *m = model_cache__in_order(cache, i);
+        struct model_cache_slot *m = &cache->models[i];
         if (m->file.kind == kind && !m->removed &&
             (name.len == 0 || slice_is(name, m->file.name))) {
             return m;
@@ -389,9 +375,6 @@ enum shoal_err model_cache_acquire(struct model_cache *cache, enum model_kind ki
         return err_set(why, SHOAL_EUNAVAILABLE, "this generator has no %s%s%.*s",
                        model_kind_word(kind), name.len > 0 ? " " : "", (int)name.len,
                        name.len > 0 ? name.data : "");
-    }
-    if (kind == MODEL_GENERATOR && name.len == 0 && cache->front > 0) {
-        model_cache__request_fetch(cache, cache->models);
     }
     /* New requests for a model that is to make room yield, or the other model could starve. */
     while (m->is_dismissed && cache->room_waiters > 0) {

@@ -5,9 +5,8 @@
  * A language model that finds no room in the cache's memory first evicts others, the least recently
  * used one first. If that one is in use, it takes no new requests and is evicted after its last.
  * The other kinds count against the memory, but are always loaded and never make room.
- * The cache also downloads the listed models that are not on this machine. While the default
- * language model is missing and on demand, the next one that is here serves in its place, and the
- * first request begins the download.
+ * The cache also downloads the listed models that are not on this machine: those on demand when a
+ * request asks for them, and the others from its start.
  *
  * Threads: any. */
 #ifndef SHOAL_MODELS_WORKERS_MODEL_CACHE_H
@@ -24,8 +23,9 @@
 #define MODEL_CACHE_RETRY_MS 10000
 /* A split model is tried sooner, since it may only wait for a worker. */
 #define MODEL_CACHE_SPLIT_RETRY_MS 2000
-/* A download that failed is tried again after this time. */
-#define MODEL_CACHE_PULL_AGAIN_MS 60000
+/* A download that failed is tried again after this time, which doubles up to the second. */
+#define MODEL_CACHE_PULL_AGAIN_MS 5000
+#define MODEL_CACHE_PULL_AGAIN_MAX_MS 60000
 /* The cache looks so often whether another process has finished a download. */
 #define MODEL_CACHE_PULL_LOOK_MS 1000
 
@@ -84,8 +84,8 @@ SHOAL_MUST_CHECK enum shoal_err model_cache_acquire(struct model_cache *cache, e
                                                     struct model_handle *out, struct errbuf *why);
 void model_cache_release(struct model_cache *cache, const struct model_handle *handle);
 
-/* Loads the first model of each kind, and downloads the missing ones, again and again until that
- * succeeds. Returns when all is done, or after model_cache_stop. */
+/* Loads the first model of each kind, and downloads the missing ones as they become due. Returns
+ * when none is missing, or after model_cache_stop. */
 void model_cache_load_defaults(struct model_cache *cache);
 /* Follows the store and evicts idle models. One job calls this now and then. */
 void model_cache_tidy(struct model_cache *cache);

@@ -1,5 +1,6 @@
-/* The downloads of the model cache. One job fetches the missing models one after the other, in
- * the order in which they are needed, and loads the default of each kind as it arrives. */
+/* The downloads of the model cache. Missing models are fetched one after the other, in the order in
+ * which they are needed, and the default of each kind is loaded as it arrives. Language models have
+ * a queue of their own, so that no search waits behind their gigabytes. */
 #include "base/err_cause.h"
 #include "base/job.h"
 #include "base/log.h"
@@ -15,18 +16,25 @@
 void model_cache__set_fetch_state(struct model_cache_slot *m, const char *state)
 {
     (void)snprintf(m->fetch, sizeof(m->fetch), "%s", state);
-    (void)err_set(&m->why, SHOAL_EUNAVAILABLE, "%s is not ready yet: %s", m->file.name, state);
-    m->why.detail.cause = ERR_CAUSE_MODEL_COMING;
+    const bool has_begun = strcmp(state, PULL_WAITING) != 0;
+    (void)err_set(&m->why, SHOAL_EUNAVAILABLE, "the model %s is being downloaded%s%s", m->file.name,
+                  has_begun ? ": " : "", has_begun ? state : "");
+    m->why.detail = (struct err_detail){ .cause = ERR_CAUSE_MODEL_COMING, .retry_after_s = 1 };
 }
 
+/* During the pause after a failure, the request is told of that failure. */
 void model_cache__request_fetch(struct model_cache *cache, struct model_cache_slot *m)
 {
-    m->is_requested = true;
-    if (m->is_on_demand) {
-        m->is_on_demand = false;
-        cache->changes++;
-        cond_broadcast(&cache->changed);
+    if (m->is_requested || clock_mono_ns(cache->clock) < m->fetch_again_ns) {
+        return;
     }
+    if (strcmp(m->fetch, PULL_GIVEN_UP) == 0) {
+        model_cache__set_fetch_state(m, PULL_WAITING);
+    }
+    m->is_requested = true;
+    m->is_on_demand = false;
+    cache->changes++;
+    cond_broadcast(&cache->changed);
 }
 
 static bool is_missing(struct model_cache *cache, const struct model_cache_slot *m)
@@ -140,6 +148,39 @@ static enum shoal_err download(struct model_cache *cache, struct model_cache_slo
                                                model_kind_word(m->file.kind));
 }
 
+static const char *way_around(enum model_kind kind)
+{
+    switch (kind) {
+    case MODEL_EMBEDDER: return "search by words alone with `partial`";
+    case MODEL_RERANKER: return "do without it by `rerank: false` or `partial`";
+    case MODEL_GENERATOR: return "ask with the effort `quick`";
+    default: return "ask without it by `partial`";
+    }
+}
+
+/* The caller holds the lock. */
+static void note_failure(struct model_cache *cache, struct model_cache_slot *m, const char *reason)
+{
+    const uint64_t pause_ms = m->fetch_pause_ms == 0 ? MODEL_CACHE_PULL_AGAIN_MS
+                                                     : 2 * m->fetch_pause_ms;
+    m->fetch_pause_ms = pause_ms < MODEL_CACHE_PULL_AGAIN_MAX_MS ? pause_ms
+                                                                 : MODEL_CACHE_PULL_AGAIN_MAX_MS;
+    m->fetch_again_ns = clock_mono_ns(cache->clock) + (m->fetch_pause_ms * NS_PER_MS);
+    m->is_requested = false;
+    (void)snprintf(m->fetch, sizeof(m->fetch), "%s", PULL_GIVEN_UP);
+    /* The source with its revision, which precedes the reason, would crowd out the ways. */
+    const size_t named = strlen(m->file.source);
+    if (strncmp(reason, m->file.source, named) == 0 && strncmp(reason + named, ": ", 2) == 0) {
+        reason += named + 2;
+    }
+    (void)err_set(&m->why, SHOAL_EUNAVAILABLE,
+                  "%s cannot be fetched: %s. Fix that, use `shoal model install`, or %s",
+                  m->file.name, reason, way_around(m->file.kind));
+    m->why.detail = (struct err_detail){ .cause = ERR_CAUSE_MODEL_MISSING,
+                                         .retry_after_s = (uint32_t)(m->fetch_pause_ms / 1000) };
+    cache->changes++;
+}
+
 /* Downloads the model, and notes the outcome in its slot. */
 static enum shoal_err pull(struct model_cache *cache, struct model_cache_slot *m, bool is_new)
 {
@@ -155,14 +196,10 @@ static enum shoal_err pull(struct model_cache *cache, struct model_cache_slot *m
         m->fetch[0] = '\0';
         cache->changes++;
         model_cache__describe(cache, m);
-        cache->front = model_cache__is_awaited(m) ? 0 : cache->front;
     } else if (rc == SHOAL_EBUSY) {
         model_cache__set_fetch_state(m, "another process is fetching it");
     } else if (rc != SHOAL_ECANCELED) {
-        model_cache__set_fetch_state(m, PULL_GIVEN_UP);
-        (void)err_set(&m->why, SHOAL_EUNAVAILABLE, "%s cannot be fetched: %s", m->file.name,
-                      err_why(&why, rc));
-        m->why.detail.cause = ERR_CAUSE_MODEL_FAILED;
+        note_failure(cache, m, err_why(&why, rc));
     }
     mutex_unlock(&cache->lock);
     if (rc != SHOAL_OK && rc != SHOAL_ECANCELED && rc != SHOAL_EBUSY) {
@@ -190,27 +227,31 @@ static int step_of(const struct listed_model *file)
                : steps[file->kind];
 }
 
-/* One that has failed comes after those that have not been tried. */
+/* Requests come first. Otherwise one that has failed comes after those that have not been tried. */
 static bool is_fetched_sooner(const struct model_cache_slot *a, const struct model_cache_slot *b)
 {
-    if (a->fetch_again_ns != b->fetch_again_ns) {
-        return a->fetch_again_ns < b->fetch_again_ns;
+    if (a->is_requested != b->is_requested) {
+        return a->is_requested;
     }
-    return a->is_requested != b->is_requested ? a->is_requested
-                                              : step_of(&a->file) < step_of(&b->file);
+    return a->fetch_again_ns != b->fetch_again_ns ? a->fetch_again_ns < b->fetch_again_ns
+                                                  : step_of(&a->file) < step_of(&b->file);
 }
 
-/* Waits until a download is due, and at least until `earliest_ns`. Returns NULL if no model is
- * missing, or if the cache has stopped. The caller holds the lock. */
-static struct model_cache_slot *await_next(struct model_cache *cache, uint64_t earliest_ns)
+/* Waits until a download of the queue is due, and at least until `earliest_ns`. Returns NULL if
+ * none of its models is missing, or if the cache has stopped. The caller holds the lock. */
+static struct model_cache_slot *await_next(struct model_cache *cache, bool of_generators,
+                                           uint64_t earliest_ns)
 {
     while (!cache->stopped) {
         struct model_cache_slot *next = NULL;
         bool lacks_any = false;
         for (size_t i = 0; i < cache->first_len; i++) {
             struct model_cache_slot *m = &cache->models[i];
-            lacks_any = lacks_any || m->state == SLOT_MISSING;
-            if (m->state == SLOT_MISSING && !m->is_on_demand &&
+            if (m->state != SLOT_MISSING || (m->file.kind == MODEL_GENERATOR) != of_generators) {
+                continue;
+            }
+            lacks_any = true;
+            if ((m->is_prefetched || m->is_requested) &&
                 (next == NULL || is_fetched_sooner(m, next))) {
                 next = m;
             }
@@ -232,32 +273,41 @@ static struct model_cache_slot *await_next(struct model_cache *cache, uint64_t e
     return NULL;
 }
 
+struct download_queues {
+    struct model_cache *cache;
+    bool is_new[MODELS_MAX]; /* The store did not have the model at the start. */
+};
+
 /* A download that fails holds up no other. One that another process is making does, or the model
  * that is needed first would have to wait for those behind it. */
-void model_cache_load_defaults(struct model_cache *cache)
+static void run_queue(void *arg, size_t number)
 {
-    bool is_new[MODELS_MAX] = { false };
-    job_each("load", 2, load_for_searches, cache);
-    load_kinds(cache, ~(1U << MODEL_EMBEDDER | 1U << MODEL_RERANKER));
-    for (size_t i = 0; i < cache->first_len; i++) {
-        const struct model_cache_slot *m = &cache->models[i];
-        is_new[i] = is_missing(cache, m) && !is_pulled(&m->file, NULL);
-    }
+    const struct download_queues *q = arg;
+    struct model_cache *cache = q->cache;
     for (uint64_t earliest_ns = 0;;) {
         mutex_lock(&cache->lock);
-        struct model_cache_slot *m = await_next(cache, earliest_ns);
+        struct model_cache_slot *m = await_next(cache, number == 1, earliest_ns);
         mutex_unlock(&cache->lock);
         if (m == NULL) {
             return;
         }
-        const enum shoal_err rc = pull(cache, m, is_new[m - cache->models]);
-        const uint64_t now_ns = clock_mono_ns(cache->clock);
+        const enum shoal_err rc = pull(cache, m, q->is_new[m - cache->models]);
         if (rc == SHOAL_OK) {
             load_kinds(cache, 1U << m->file.kind);
         } else if (rc == SHOAL_EBUSY) {
-            earliest_ns = now_ns + MODEL_CACHE_PULL_LOOK_MS * NS_PER_MS;
-        } else {
-            m->fetch_again_ns = now_ns + MODEL_CACHE_PULL_AGAIN_MS * NS_PER_MS;
+            earliest_ns = clock_mono_ns(cache->clock) + (MODEL_CACHE_PULL_LOOK_MS * NS_PER_MS);
         }
     }
+}
+
+void model_cache_load_defaults(struct model_cache *cache)
+{
+    struct download_queues queues = { .cache = cache };
+    for (size_t i = 0; i < cache->first_len; i++) {
+        const struct model_cache_slot *m = &cache->models[i];
+        queues.is_new[i] = is_missing(cache, m) && !is_pulled(&m->file, NULL);
+    }
+    job_each("load", 2, load_for_searches, cache);
+    load_kinds(cache, ~(1U << MODEL_EMBEDDER | 1U << MODEL_RERANKER));
+    job_each("fetch", 2, run_queue, &queues);
 }

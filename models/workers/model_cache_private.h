@@ -34,15 +34,16 @@ struct model_cache_slot {
     char fetch[PULL_STATE_MAX];           /* how far its download is, or "failed" */
     char signer[SSH_FINGERPRINT_LEN + 1]; /* empty: it has no good signature */
     bool has_bad_signature;
-    bool is_on_demand;     /* It is missing, and is not fetched before a request needs it. */
-    bool is_requested;     /* A request has needed it while it was missing. */
-    struct errbuf trouble; /* about such a signature, or else why it cannot be loaded */
+    bool is_on_demand;       /* It is missing, and is not fetched before a request needs it. */
+    bool is_prefetched;      /* It is fetched whether or not a request needs it. */
+    bool is_requested;       /* A request has needed it since its last download failed. */
+    uint64_t fetch_pause_ms; /* after that failure; 0: there was none */
+    uint64_t fetch_again_ns; /* when that pause ends */
+    struct errbuf trouble;   /* about such a signature, or else why it cannot be loaded */
 
     /* While the slot is busy, these belong to the thread that loads it. */
     struct errbuf why; /* why it cannot be used: a failure, or its download */
     struct model_seal seal;
-
-    uint64_t fetch_again_ns; /* after a download has failed; only the fetching job uses it */
 };
 
 struct model_cache {
@@ -64,7 +65,6 @@ struct model_cache {
     struct cond changed; /* A slot is no longer busy or used, or the cache has stopped. */
     /* guarded by lock */
     bool stopped;
-    size_t front; /* Searches and lists begin with this slot: an awaited model's stand-in. */
     unsigned room_waiters; /* requests that wait until a model in use can be evicted */
     uint64_t changes;
     uint64_t lent_bytes;
@@ -86,17 +86,7 @@ void model_cache__foresee_split(const struct model_cache *cache, struct model_ca
 /* Returns the tokens of a split model's context, all of which are allocated at once. */
 uint32_t model_cache__split_context(const struct model_cache *cache);
 
-/* Returns whether it is the default language model, and is fetched only for a request. */
-static inline bool model_cache__is_awaited(const struct model_cache_slot *m)
-{
-    return m->is_default && m->file.kind == MODEL_GENERATOR && m->file.is_on_demand;
-}
-
 /* The caller of these holds the lock. */
-static inline struct model_cache_slot *model_cache__in_order(struct model_cache *cache, size_t i)
-{
-    return &cache->models[i == 0 ? cache->front : i - (i <= cache->front)];
-}
 void model_cache__set_fetch_state(struct model_cache_slot *m, const char *state);
 /* Has a missing model fetched before those that no request has needed. */
 void model_cache__request_fetch(struct model_cache *cache, struct model_cache_slot *m);

@@ -208,7 +208,7 @@ size_t model_cache_list(struct model_cache *cache, struct served_model *out)
     size_t len = 0;
     mutex_lock(&cache->lock);
     for (size_t i = 0; i < cache->len; i++) {
-        struct model_cache_slot *m = model_cache__in_order(cache, i);
+        struct model_cache_slot *m = &cache->models[i];
         if (m->removed) {
             continue;
         }
@@ -228,7 +228,7 @@ size_t model_cache_list(struct model_cache *cache, struct served_model *out)
             .is_loading = m->state == SLOT_BUSY,
             .asleep = m->state == SLOT_ASLEEP || m->is_on_demand,
             .is_on_demand = m->is_on_demand,
-            .is_awaited = m->state == SLOT_MISSING && model_cache__is_awaited(m),
+            .is_awaited = m->state == SLOT_MISSING && m->file.kind == MODEL_GENERATOR,
             .prefixes = m->prefixes,
             .signers_len = m->signer[0] != '\0',
             .has_bad_signature = m->has_bad_signature,

@@ -38,6 +38,7 @@ static enum shoal_err put_generator(const char *given, struct models *out, struc
         rc = take_file(given, S_ISDIR(st.st_mode), &own, why);
     } else if (listed != NULL) {
         own = *listed;
+        own.is_on_demand = false;
     } else if (strlen(given) < sizeof(own.source) && pull_name(given, own.name)) {
         memcpy(own.source, given, strlen(given));
     } else {
@@ -130,10 +131,30 @@ enum shoal_err models_add_writer(struct models *m, struct errbuf *why)
     return SHOAL_OK;
 }
 
+enum shoal_err models_set_prefetch(const char *word, struct models *m, struct errbuf *why)
+{
+    if (strcmp(word, "named") == 0) {
+        return SHOAL_OK;
+    }
+    if (strcmp(word, "all") != 0 && strcmp(word, "none") != 0) {
+        return err_set(why, SHOAL_EINVAL, "--prefetch: must be named, all or none");
+    }
+    for (struct listed_model *f = m->files; f < m->files + m->len; f++) {
+        f->is_on_demand = strcmp(word, "none") == 0;
+    }
+    return SHOAL_OK;
+}
+
 enum shoal_err models_add_embedder(const char *word, struct models *m, struct errbuf *why)
 {
     const struct best_embedder *best = best_embedder_of_word(word);
-    if (best == NULL || store_find_name(m, best->name) != NULL) {
+    const struct listed_model *listed = store_find_name(m, best != NULL   ? best->name
+                                                           : word != NULL ? word
+                                                                          : "");
+    if (listed != NULL) {
+        m->files[listed - m->files].is_on_demand = false;
+    }
+    if (best == NULL || listed != NULL) {
         return SHOAL_OK;
     }
     if (m->len == MODELS_MAX) {

@@ -21,5 +21,9 @@ SHOAL_MUST_CHECK enum shoal_err models_add_embedder(const char *word, struct mod
 /* Makes the model of default_writer.h the first language model. From now on each language model
  * that is missing is fetched only on demand. SHOAL_EFULL. */
 SHOAL_MUST_CHECK enum shoal_err models_add_writer(struct models *m, struct errbuf *why);
+/* Decides by the word of --prefetch which models are on demand. With "named" they stay as they are
+ * listed. SHOAL_EINVAL. */
+SHOAL_MUST_CHECK enum shoal_err models_set_prefetch(const char *word, struct models *m,
+                                                    struct errbuf *why);
 
 #endif

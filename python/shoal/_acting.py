@@ -61,6 +61,3 @@ class ActingConnection(DelegatingConnection):
                 lib.shoal_close(handle)
 
         return self._backend.read(kind, as_user)
-
-    def missing_models(self) -> dict[str, str]:
-        return self._backend.missing_models()

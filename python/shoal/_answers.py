@@ -1,4 +1,4 @@
-"""An answer that is streamed, and what explains its failure or its lack of a model."""
+"""An answer that is streamed, and what explains its failure."""
 
 from __future__ import annotations
 
@@ -6,14 +6,13 @@ import json
 from collections import deque
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager, suppress
-from dataclasses import replace
 from typing import Any, Self
 
-from . import _download, _library
+from . import _library
 from ._arrays import to_json
 from ._connection import FILE, Connection, reading
 from ._library import Events, Why, check, lib
-from .errors import Canceled, Error, InvalidRequest, NotFound, Unavailable
+from .errors import Error, NotFound
 from .results import Answer, Passages
 
 TRACE, POLL = 1, 2  # enum shoal_ask_flag
@@ -52,18 +51,7 @@ class AnswerStream(Iterator[str]):
             with _explained(connection), reading(connection, partial) as handle:
                 check(lib.shoal_ask(handle, name, body, flags, callback, None, why), why)
 
-        def run(tell: Callable[[Event], bool]) -> tuple[str, ...]:
-            connection, collection = connect()
-            with _download.Progress() as progress:
-                while not _library.is_canceled():
-                    try:
-                        ask(connection, collection, tell)
-                        return _notes_on_models(connection)
-                    except Unavailable as error:
-                        progress.wait_after(error)
-            return ()
-
-        self._events: Events[Event] = Events(run)
+        self._events: Events[Event] = Events(lambda tell: ask(*connect(), tell))
 
     def _take(self) -> None:
         """Waits for one event, or for the end. After a failure each call raises it."""
@@ -108,8 +96,8 @@ class AnswerStream(Iterator[str]):
         """Waits for the end of the answer."""
         for _ in self:
             pass
-        answer = Answer.of(self._question, self._told)
-        return replace(answer, notes=answer.notes + self._events.result())
+        self._events.result()
+        return Answer.of(self._question, self._told)
 
     def close(self) -> None:
         self._events.cancel()
@@ -152,17 +140,3 @@ def _explained(connection: Connection, of_points: bool = False) -> Iterator[None
                 elif of_points:
                     error.args = (f"{error} The collections are: {', '.join(sorted(names)[:20])}.",)
         raise
-
-
-def _notes_on_models(connection: Connection) -> tuple[str, ...]:
-    """Says, also on standard error, which models an answer had to do without."""
-    try:
-        states = connection.missing_models()
-    except (InvalidRequest, Canceled):  # it was closed meanwhile; the answer is there all the same
-        return ()
-    missing = ", ".join(f"{name} ({state})" for name, state in states.items())
-    if not missing:
-        return ()
-    note = f"Answers may be mere quotes until these models are fetched: {missing}."
-    _download.say(note)
-    return (note,)

@@ -19,7 +19,7 @@ from collections.abc import Callable, Hashable, Iterator
 from ctypes import byref, c_void_p
 from typing import Any
 
-from . import _download, _library
+from . import _library
 from ._arrays import to_json
 from ._library import Handle, Options, Why, check, interruptible, lib, text
 from .errors import CANCELED, Error, InvalidRequest, RateLimited, TimedOut, Unavailable, of
@@ -65,10 +65,6 @@ def reading(connection: Connection, partial: bool) -> Iterator[c_void_p]:
             lib.shoal_close(handle)
 
 
-def _status(handle: c_void_p) -> Any:
-    return _answer(handle, "shoal_call", b"GET", b"/v1/status", None)
-
-
 def _open_handle(url: str, options: Options) -> c_void_p:
     if not url.startswith(("http://", "https://")):
         _library.prepare_threads()
@@ -99,7 +95,6 @@ class _Engine:
         self.path = os.path.realpath(url.removeprefix(FILE))
         self.identity = _identity(self.path)
         self.users: list[_Open] = []
-        self.has_models = False
 
     def is_replaced(self) -> bool:
         return _identity(self.path) != self.identity
@@ -192,16 +187,6 @@ class _Open:
         if self.engine is not None and self.engine.is_replaced() and not self.refusal:
             error.args = (f"{error}: {REPLACED}",)
 
-    def finish_download(self) -> None:
-        """The last user of an engine waits for the models that the engine is fetching."""
-        engine = self.engine
-        if engine is not None and engine.users == [self] and not engine.has_models:
-            _download.finish(self._engine_status)
-
-    def _engine_status(self) -> Any:
-        with _lock:  # another thread may free the handle
-            return _status(self.handle) if self.handle else {}
-
     def free(self) -> None:
         """No call is under way. To free it again does nothing."""
         with _lock if self.engine is not None else self.idle:
@@ -226,8 +211,6 @@ class _Open:
             self.refusal = self.refusal or "it is closed"
             if self.calls > 0:
                 return
-        with contextlib.suppress(KeyboardInterrupt):
-            self.finish_download()
         self.free()
 
 
@@ -263,10 +246,7 @@ class Connection:
             opened.refusal = "it is closed"
             return
         opened.stop_calls("it is closed")
-        try:
-            opened.finish_download()
-        finally:
-            interruptible(opened.free)
+        interruptible(opened.free)
 
     def as_itself(self) -> Connection:
         """The connection with the rights of its own key, whomever this one acts for."""
@@ -355,25 +335,5 @@ class Connection:
         self.using_handle(lambda handle: check(getattr(lib, function)(handle, *words, why), why))
 
     def answer(self, function: str, *words: bytes | bool | None) -> Any:
-        """The ``result`` of a function of libshoal that answers as the HTTP API does. It waits for
-        a model that is being fetched."""
-        with _download.Progress() as progress:
-            while True:
-                try:
-                    return self.using_handle(lambda handle: _answer(handle, function, *words))
-                except Unavailable as error:
-                    progress.wait_after(error)
-
-    def missing_models(self) -> dict[str, str]:
-        """The models that the engine of a directory lacks, with the states of their downloads."""
-        engine = self._open.engine
-        if engine is None or engine.has_models:
-            return {}
-        with self as handle:
-            status = _status(handle)
-        models = status.get("models", ())
-        # An answer tells of its own embedder, and needs no other.
-        others = [model for model in models if model["kind"] != "embedder"]
-        missing = _download.missing_models({"models": others})
-        engine.has_models = bool(models) and not missing
-        return missing
+        """The ``result`` of a function of libshoal that answers as the HTTP API does."""
+        return self.using_handle(lambda handle: _answer(handle, function, *words))

@@ -48,6 +48,3 @@ class DelegatingConnection(Connection):
 
     def read[T](self, kind: Hashable, call: Callable[[c_void_p], T]) -> T:
         return self.using_handle(call)
-
-    def missing_models(self) -> dict[str, str]:
-        return {}

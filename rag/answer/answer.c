@@ -36,9 +36,6 @@ static const struct json_key passages_keys[] = {
     { JSON_FIELD("writing", struct answer, is_writing), .if_empty = JSON_LEFT_OUT,
       .description =
           "A language model is generating the answer, so the stream's text may take time." },
-    { JSON_FIELD("awaits_model", struct answer, awaits_model), .if_empty = JSON_LEFT_OUT,
-      .description = "The default language model is being downloaded. Once it is there, the same "
-                     "question gets a written answer." },
     { JSON_FIELD_AS("coverage", struct answer, passages.coverage, coverage_type) },
     { JSON_FIELD_AS("backlog", struct answer, passages.backlog, backlog_status_type) },
 };

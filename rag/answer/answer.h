@@ -83,8 +83,7 @@ struct answer {
     struct passages passages;
     struct passage sources[ANSWER_SOURCES_MAX]; /* the best hits; each quote is an excerpt */
     size_t sources_len;
-    bool is_writing;   /* A language model is asked for the answer. */
-    bool awaits_model; /* That model is being fetched, so it will not write yet. */
+    bool is_writing; /* A language model is asked for the answer. */
 
     /* These are set before the event of the citations. */
     struct passage *citations; /* numbered as the text cites them */

@@ -16,11 +16,12 @@
 #define TEXT_BYTES_MAX (1u << 20)
 #define READER_DENIAL_MAX (-10.0f) /* With this score the reader is certain of no answer. */
 
-bool candidates_can_do_without(enum shoal_err rc, struct errbuf *why)
+bool candidates_can_do_without(const struct query_context *ctx, enum shoal_err rc,
+                               struct errbuf *why)
 {
     const bool can = (rc == SHOAL_EUNAVAILABLE || rc == SHOAL_EUNSUPPORTED || rc == SHOAL_EBUSY ||
                       rc == SHOAL_ETIMEOUT) &&
-                     !query_lacks_shard(rc, why);
+                     !query_forbids_fallback(ctx, rc, why);
     if (can) {
         err_clear(why);
     }
@@ -77,7 +78,7 @@ enum shoal_err candidate_check_words(const struct candidates *all, struct answer
     if (rc == SHOAL_OK) {
         c->features[FEATURE_ENTAILED] = candidate_logit_feature(verdict.entailment);
     }
-    return candidates_can_do_without(rc, why) ? SHOAL_OK : rc;
+    return candidates_can_do_without(all->ctx, rc, why) ? SHOAL_OK : rc;
 }
 
 /* --- features and confidence ------------------------------------------------------------------ */

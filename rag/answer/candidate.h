@@ -81,7 +81,8 @@ SHOAL_MUST_CHECK enum shoal_err candidates_words_fit(const struct candidates *al
 
 /* Tells whether a model is missing, busy or late, so that an answer goes on without it. Then the
  * cause is cleared. */
-bool candidates_can_do_without(enum shoal_err rc, struct errbuf *why);
+bool candidates_can_do_without(const struct query_context *ctx, enum shoal_err rc,
+                               struct errbuf *why);
 
 /* Makes the answer that a candidate stands for. Its passages are a copy of `found` in which the
  * cited ones come first. SHOAL_ENOMEM. */

@@ -334,5 +334,5 @@ enum shoal_err hop_follow(struct candidates *all, struct slice *link_out, struct
         *link_out = link.name.len > 0 ? link.name : link.to->passage->title;
         rc = propose(all, &link, why);
     }
-    return candidates_can_do_without(rc, why) ? SHOAL_OK : rc;
+    return candidates_can_do_without(all->ctx, rc, why) ? SHOAL_OK : rc;
 }

@@ -104,7 +104,7 @@ static enum shoal_err read_one(struct passage_reading *r, const struct passage *
     for (size_t i = 0; r->has_reader && p->words.len > 0 && i < p->parts.len; i++) {
         p->pointed = text + p->parts.list[i].begin < p->words.data + p->words.len ? i : p->pointed;
     }
-    return candidates_can_do_without(rc, why) ? SHOAL_OK : rc;
+    return candidates_can_do_without(r->all->ctx, rc, why) ? SHOAL_OK : rc;
 }
 
 static enum shoal_err locate(struct passage_reading *r, struct errbuf *why)
@@ -117,7 +117,7 @@ static enum shoal_err locate(struct passage_reading *r, struct errbuf *why)
     }
     const enum shoal_err rc = locate_answer(r->all, r->located, r->passages_len, why);
     r->has_probe = rc == SHOAL_OK;
-    return candidates_can_do_without(rc, why) ? SHOAL_OK : rc;
+    return candidates_can_do_without(r->all->ctx, rc, why) ? SHOAL_OK : rc;
 }
 
 /* --- sentences -------------------------------------------------------------------------------- */
@@ -220,7 +220,7 @@ static enum shoal_err score_sentences(struct passage_reading *r, struct errbuf *
                                                0 };
         rc = ranking_score(all->models, all->ctx, &request, logits, why);
         r->has_reranker = rc == SHOAL_OK;
-        rc = candidates_can_do_without(rc, why) ? SHOAL_OK : rc;
+        rc = candidates_can_do_without(r->all->ctx, rc, why) ? SHOAL_OK : rc;
     }
     for (size_t i = 0; i < r->len; i++) {
         r->sentences[i].overlap = overlap[i];

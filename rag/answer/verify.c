@@ -6,7 +6,6 @@
 #include "rag/answer/candidate.h"
 #include "rag/answer/prompt.h"
 #include "rag/retrieve/english.h"
-#include "slm/hub/pull.h"
 #include "text/overlap.h"
 #include "text/words.h"
 
@@ -63,14 +62,19 @@ static bool lists_checker(struct model_router *models, struct served_model *out)
                              NULL) == SHOAL_OK;
 }
 
-bool verify_awaits_checker(struct model_router *models, const struct query_context *ctx,
-                           struct errbuf *why)
+enum shoal_err verify_await_checker(struct model_router *models, const struct query_context *ctx,
+                                    bool is_english, struct errbuf *why)
 {
     struct served_model model;
     struct entailment_verdict verdict;
-    return lists_checker(models, &model) && !served_model_has_file(&model) &&
-           strcmp(model.fetch, PULL_GIVEN_UP) != 0 &&
-           entail(models, ctx, false, SLICE_LIT("."), SLICE_LIT("."), &verdict, why) != SHOAL_OK;
+    const struct slice name = slice_from_str(is_english ? "" : MULTILINGUAL_CHECKER);
+    if (model_router_find(models, MODEL_ENTAILMENT, name, &model, NULL) != SHOAL_OK ||
+        served_model_has_file(&model)) {
+        return SHOAL_OK;
+    }
+    const enum shoal_err rc = entail(models, ctx, is_english, SLICE_LIT("."), SLICE_LIT("."),
+                                     &verdict, why);
+    return candidates_can_do_without(ctx, rc, why) ? SHOAL_OK : rc;
 }
 
 /* Tells whether there is a model that knows the language. */
@@ -218,7 +222,7 @@ enum shoal_err verify_refusal(const struct verify_request *r, bool *out, struct 
     rc = entail(r->models, r->ctx, is_english, text, SLICE_LIT("The information is not provided."),
                 &verdict, why);
     *out = rc == SHOAL_OK && verdict.entailment >= VERIFY_REFUSAL_MIN;
-    return candidates_can_do_without(rc, why) ? SHOAL_OK : rc;
+    return candidates_can_do_without(r->ctx, rc, why) ? SHOAL_OK : rc;
 }
 
 /* A truncated input is neutral. A lenient judgment must be surer, and verifies no answer. */
@@ -333,7 +337,7 @@ static enum shoal_err weigh(const struct verify_request *r, const struct checked
     if (rc == SHOAL_OK && can_judge(r, c->is_english)) {
         rc = judge(r, c, &verdict, why);
         out->is_judged = rc == SHOAL_OK && !verdict.input.truncated;
-        rc = candidates_can_do_without(rc, why) ? SHOAL_OK : rc;
+        rc = candidates_can_do_without(r->ctx, rc, why) ? SHOAL_OK : rc;
     }
     if (!out->is_judged && slice_equal(line_strip(c->text, " ."), line_strip(p->best, " .-"))) {
         verdict.entailment = 1;

@@ -65,10 +65,11 @@ SHOAL_MUST_CHECK enum shoal_err verify_look_ahead(const struct verify_request *r
 SHOAL_MUST_CHECK enum shoal_err verify_refusal(const struct verify_request *r, bool *out,
                                                struct errbuf *why);
 
-/* Tells whether the model for other languages is on its way, as `why` then says. Its download
- * begins with this call. */
-bool verify_awaits_checker(struct model_router *models, const struct query_context *ctx,
-                           struct errbuf *why);
+/* Has the model that checks the language downloaded, if it is missing. It waits and fails as a call
+ * of that model does. */
+SHOAL_MUST_CHECK enum shoal_err verify_await_checker(struct model_router *models,
+                                                     const struct query_context *ctx,
+                                                     bool is_english, struct errbuf *why);
 
 /* Tells whether `text` has each content word and number of `part`. Pure. SHOAL_ENOMEM. */
 SHOAL_MUST_CHECK enum shoal_err verify_has_words(struct slice text, struct slice part,

@@ -29,6 +29,7 @@ struct answer_run {
     const struct collection *collection;
     struct document_progress *ingests;
     const struct query_context *ctx;
+    struct query_context begun_ctx; /* It becomes `ctx` with the first event. */
     const struct ask_request *request;
     const struct ask_listener *listener;
     bool stopped; /* The listener has gone, and gets no more events. */
@@ -101,11 +102,8 @@ SHOAL_MUST_CHECK enum shoal_err answer__draft_each(struct answer_run *a, struct 
  * writes answers. */
 bool answer__choose_writer(struct answer_run *a);
 /* Sets out->is_writing: a verified draft, a conflict or a named section leads, and otherwise that
- * model writes. */
-SHOAL_MUST_CHECK enum shoal_err answer__decide_on_writing(struct answer_run *a);
-/* Sets out->awaits_model if that model is being fetched, or one without which all that it writes
- * would be withheld. a->model_trouble tells of the latter, and nothing is to be written then. */
-void answer__await_models(struct answer_run *a);
+ * model writes. If so, it and the model that checks its text are downloaded first, as needed. */
+SHOAL_MUST_CHECK enum shoal_err answer__decide_on_writing(struct answer_run *a, struct errbuf *why);
 /* Fills a->plan with that generator, or with the targets of its alias. */
 SHOAL_MUST_CHECK enum shoal_err answer__plan_writers(struct answer_run *a, struct errbuf *why);
 /* A trusted model has tools and a long prompt, and can outdo the draft's confidence. */

@@ -1,5 +1,6 @@
 #include "rag/ask/ask.h"
 #include "base/err_cause.h"
+#include "models/embedder_names.h"
 #include "rag/tables/unit_column.h"
 
 #include "base/scan.h"
@@ -235,33 +236,31 @@ static void doubt_partial(struct answer_run *a)
     }
 }
 
+/* Returns whether an answer like this one may use the model. */
 static bool would_help(const struct answer *out, const struct served_model *m)
 {
     if (strcmp(m->name, MULTILINGUAL_CHECKER) == 0) {
-        return !m->is_on_demand && !out->passages.is_english &&
-               out->generation.generated_tokens > 0;
+        return !out->passages.is_english && out->generation.generated_tokens > 0;
     }
-    const bool is_for_english = m->kind != MODEL_RERANKER ||
-                                strcmp(m->name, calibration.multilingual_reranker) != 0;
-    return m->kind != MODEL_EMBEDDER && m->kind != MODEL_GENERATOR &&
-           is_for_english == out->passages.is_english;
+    if (m->kind == MODEL_EMBEDDER) { /* These mend the spelling, and find the claims. */
+        return strcmp(m->name, SMALL_EMBEDDER) == 0 || strcmp(m->name, DOCUMENT_EMBEDDER) == 0;
+    }
+    return (m->kind == MODEL_READER || m->kind == MODEL_ENTAILMENT) && out->passages.is_english;
 }
 
-/* An answer is worse while a model that would have read the passages is still on its way. */
-static enum shoal_err note_download(struct answer_run *a)
+/* A partial answer names a model that it has gone without. */
+static enum shoal_err note_missing_model(struct answer_run *a)
 {
     size_t len = 0;
     const struct served_model *list = answer__list_models(a, &len);
-    if (list == NULL) {
-        return SHOAL_ENOMEM;
-    }
+    TRY_ALLOC(list);
     for (const struct served_model *m = list; m < list + len; m++) {
-        if (!served_model_has_file(m) && would_help(a->out, m)) {
-            char text[sizeof(m->name) + sizeof(m->fetch) + 96];
+        if (!served_model_has_file(m) && !m->is_on_demand && would_help(a->out, m)) {
+            char text[sizeof(m->name) + 96];
             (void)snprintf(text, sizeof(text),
-                           "(This answer was made without the model %s, which would make it "
-                           "better. Its download: %s.)",
-                           m->name, m->is_on_demand ? "it begins now" : m->fetch);
+                           "(This answer was made without the model %s, whose download has "
+                           "failed.)",
+                           m->name);
             return note_cause(a, NULL, text);
         }
     }
@@ -293,14 +292,6 @@ static enum shoal_err note_doubts(struct answer_run *a)
 /* Tells what has kept a language model from its work. One cause is enough. */
 static enum shoal_err note_trouble(struct answer_run *a)
 {
-    if (a->out->awaits_model && a->model_trouble.code == SHOAL_EUNAVAILABLE) {
-        /* The state of a download is for the application, and no part of the answer. */
-        a->out->cause = arena_strndup(a->ctx->arena, a->model_trouble.text,
-                                      strlen(a->model_trouble.text));
-        TRY_ALLOC(a->out->cause);
-        a->out->generation.model[0] = a->out->generation.place[0] = '\0';
-        return note(a, "(No language model has written this, since a model is being fetched.)");
-    }
     return note_error(a,
                       a->out->is_generated ? "The language model's text is incomplete"
                                            : "No language model has written this",
@@ -369,8 +360,8 @@ static enum shoal_err add_notes(struct answer_run *a)
     if (a->out->passages.truncated) {
         TRY(note(a, "(The question is too long for the embedder, which has read its beginning.)"));
     }
-    if (a->out->confidence < calibration.fitted.verified_min && !lacks_embedder) {
-        TRY(note_download(a));
+    if (a->ctx->partial != NULL && !lacks_embedder) {
+        TRY(note_missing_model(a));
     }
     TRY(note_trouble(a));
     TRY(note_unread(a));
@@ -513,16 +504,28 @@ static enum shoal_err show_passages(struct answer_run *a)
     return rc;
 }
 
+/* A request cannot be repeated once its events have begun, so it then waits for any further model,
+ * such as that of another language. */
+static void wait_for_downloads(struct answer_run *a)
+{
+    if (a->ctx->download_deadline_ns == 0) {
+        a->begun_ctx = *a->ctx;
+        a->begun_ctx.download_deadline_ns = UINT64_MAX;
+        a->ctx = &a->begun_ctx;
+        a->models = model_router_for(gateway_model_router(a->gateway), a->ctx, a->collection);
+    }
+}
+
 static enum shoal_err answer_question(struct answer_run *a, bool *begun, struct errbuf *why)
 {
     a->has_writer = answer__choose_writer(a);
     TRY(answer__draft_each(a, why));
-    TRY(answer__decide_on_writing(a));
+    TRY(answer__decide_on_writing(a, why));
     if (a->out->is_writing) {
-        answer__await_models(a);
         TRY(claim_read_message(a, why));
     }
     *begun = true;
+    wait_for_downloads(a);
     TRY(show_passages(a));
     TRY(say_answer(a, why));
     TRY(doubt_unconfirmed(a));

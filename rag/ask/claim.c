@@ -79,7 +79,7 @@ static enum shoal_err probe(struct answer_run *a, const struct claim_probe pair[
     for (uint32_t i = 0; a->message.has_embedder && i < DIM; i++) {
         *logit += weight_of(&pair[1], BUCKETS + i) * VECTOR_FACTOR * got.vectors[i];
     }
-    return candidates_can_do_without(rc, why) ? SHOAL_OK : rc;
+    return candidates_can_do_without(a->ctx, rc, why) ? SHOAL_OK : rc;
 }
 
 enum shoal_err claim_read_message(struct answer_run *a, struct errbuf *why)
@@ -91,9 +91,9 @@ enum shoal_err claim_read_message(struct answer_run *a, struct errbuf *why)
     }
     const struct served_model *list = answer__list_models(a, &len);
     TRY_ALLOC(list);
-    for (size_t i = 0; i < len; i++) { /* Nothing is downloaded or paid for this. */
+    for (size_t i = 0; i < len; i++) { /* Nothing is paid for this. */
         m->has_embedder |= strcmp(list[i].name, DOCUMENT_EMBEDDER) == 0 &&
-                           list[i].provider[0] == '\0' && served_model_has_file(&list[i]);
+                           list[i].provider[0] == '\0';
     }
     const struct slice text = a->request->question;
     TRY(probe(a, claim_probes_of_messages,

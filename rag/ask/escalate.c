@@ -66,7 +66,7 @@ static enum shoal_err write_next(struct answer_run *a, struct errbuf *why)
     const enum shoal_err rc = answer__write(a, why);
     const bool is_passed_over = rc == SHOAL_EUNAVAILABLE || rc == SHOAL_EBUSY ||
                                 rc == SHOAL_ETOOBIG;
-    if (!is_passed_over || a->text.len > 0 || query_lacks_shard(rc, why)) {
+    if (!is_passed_over || a->text.len > 0 || query_forbids_fallback(a->ctx, rc, why)) {
         return rc;
     }
     (void)err_repeat(&a->model_trouble, rc, why);
@@ -95,7 +95,7 @@ static enum shoal_err write_best(struct answer_run *a, struct writing_state *sta
         prompt_tokens += a->out->generation.prompt_tokens;
         generated_tokens += a->out->generation.generated_tokens;
         if (!is_first && rc != SHOAL_OK && rc != SHOAL_ENOMEM && rc != SHOAL_ECANCELED &&
-            !query_lacks_shard(rc, why)) {
+            !query_forbids_fallback(a->ctx, rc, why)) {
             (void)err_repeat(&a->model_trouble, rc, why);
             budget_forget_refusal(a->ctx->budget);
             err_clear(why);

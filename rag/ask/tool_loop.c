@@ -360,6 +360,9 @@ static enum shoal_err run_call(struct tool_loop *l, const struct tool_call *call
     if (rc == SHOAL_OK) {
         rc = sources_add_result(&l->sources, call, &result);
     }
+    if (query_lacks_model(a->ctx, rc, s->why)) {
+        return rc;
+    }
     /* A tool that is only slow has failed by its own deadline, and the answer goes on. */
     if (rc != SHOAL_ETIMEOUT && query_lacks_shard(rc, s->why) && a->ctx->partial == NULL) {
         return rc;

@@ -261,7 +261,7 @@ static enum shoal_err generate(struct model_writing *w, const struct query_conte
     if (w->check.is_over) { /* The model was stopped here, and not canceled by the caller. */
         memcpy(a->out->generation.finish, "stop", sizeof("stop"));
     }
-    if (w->rc != SHOAL_OK || a->stopped || query_lacks_shard(rc, w->why)) {
+    if (w->rc != SHOAL_OK || a->stopped || query_forbids_fallback(a->ctx, rc, w->why)) {
         return w->rc != SHOAL_OK ? w->rc : rc;
     }
     const bool is_unreached = model->provider[0] != '\0' &&

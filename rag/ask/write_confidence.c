@@ -38,7 +38,7 @@ static enum shoal_err check(const struct answer_run *a, struct written_checks *o
     }
     const enum shoal_err rc = ranking_score(a->models, a->ctx, &request, &out->logit, why);
     out->logit = rc == SHOAL_OK ? out->logit : NAN;
-    return candidates_can_do_without(rc, why) ? SHOAL_OK : rc;
+    return candidates_can_do_without(a->ctx, rc, why) ? SHOAL_OK : rc;
 }
 
 /* Sets the confidence by the regression, and shows its features in the trace. */

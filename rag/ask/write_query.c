@@ -194,7 +194,7 @@ enum shoal_err write_query(struct answer_run *a, const struct query_context *ctx
     if (rc == SHOAL_OK && query.len > 0) {
         rc = run_query(a, query, s, why);
     }
-    if (rc == SHOAL_OK || rc == SHOAL_ENOMEM || query_lacks_shard(rc, why)) {
+    if (rc == SHOAL_OK || rc == SHOAL_ENOMEM || query_forbids_fallback(a->ctx, rc, why)) {
         return rc;
     }
     budget_forget_refusal(a->ctx->budget);

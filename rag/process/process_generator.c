@@ -70,6 +70,7 @@ enum shoal_err process_open_generator(struct process *p, struct errbuf *why)
         model_fit_exclude(DEFAULT_WRITER_NAME, &r->models, &r->fit);
     }
     TRY(models_add_embedder(config_string(o->config, "document-embedder"), &r->models, why));
+    TRY(models_set_prefetch(config_string(o->config, "prefetch"), &r->models, why));
     if (memory_bytes == 0 && !gpu_in_use()) {
         const struct model_fit_config fit = {
             .budget_bytes = model_fit_budget(),

@@ -12,6 +12,7 @@
 #include "rag/source/source_roots.h"
 #include "rag/tables/sql_sandbox.h"
 #include "server/process/supervisor.h"
+#include "slm/hub/pull.h"
 
 /* SQL queries that are running at the stop get so long to finish. */
 #define SQL_GRACE_NS UINT64_C(1000000000)
@@ -28,6 +29,7 @@ static enum shoal_err list_models(const struct options *o, struct rag_process *r
     if (strcmp(writer, "on") != 0 && strcmp(writer, "off") != 0) {
         return err_set(why, SHOAL_EINVAL, "--writer: must be on or off");
     }
+    TRY(models_set_prefetch(config_string(o->config, "prefetch"), &r->models, why)); /* a check */
     TRY(calibration_load(dir, why));
     const enum shoal_err rc = (o->roles & MODEL_WORKER) != 0
                                   ? models_load(dir, model, &r->models, why)
@@ -129,7 +131,8 @@ static bool fetches_model(struct model_router *router)
     }
     bool fetches = false;
     for (size_t i = model_router_list(router, models, max); i > 0 && !fetches; i--) {
-        fetches = models[i - 1].fetch[0] != '\0';
+        const char *state = models[i - 1].fetch;
+        fetches = state[0] != '\0' && strcmp(state, PULL_GIVEN_UP) != 0;
     }
     mem_free(models);
     return fetches;

@@ -1,5 +1,7 @@
 #include "rag/process/worker_child.h"
 
+#include "server/process/supervisor.h"
+
 /* The generator's process takes over those of these options that have a value. */
 static const char *const passed[] = {
     "--model-threads",     "--model-idle",   "--model-context", "--model-slots", "--model-draft",
@@ -29,6 +31,10 @@ enum shoal_err worker_child_start(const struct worker_child_config *config, stru
             argv[n++] = value;
         }
     }
+    /* The server of folders or of a shared directory exists only for its users' calls. */
+    const bool is_for_calls = supervisor_has_users_lock() && !config_is_set(o->config, "prefetch");
+    argv[n++] = "--prefetch";
+    argv[n++] = is_for_calls ? "none" : config_string(o->config, "prefetch");
     if (o->tls_ca != NULL) {
         argv[n++] = "--tls-cert";
         argv[n++] = o->tls_cert;

@@ -473,6 +473,9 @@ static enum shoal_err embed_question(struct gateway *g, struct hybrid_search *s,
                                     s->collection->schema.spaces[s->space].dim, &s->vector.vector,
                                     &out->truncated, why);
     out->timings.embed_ns = clock_mono_ns(s->ctx->clock) - start_ns;
+    if (query_lacks_model(s->ctx, rc, why)) {
+        return rc;
+    }
     const bool is_down = rc == SHOAL_EUNAVAILABLE || rc == SHOAL_ETIMEOUT;
     struct errbuf second = { 0 };
     if (is_down && worded->len == 0 && search_words(s, worded, &second) != SHOAL_OK) {

@@ -393,7 +393,8 @@ static enum shoal_err rerank(struct ranking *r, struct passages *out, struct err
     const enum shoal_err rc = read_contenders(r, &stats, why);
     out->is_reranked = rc == SHOAL_OK;
     out->is_scored = out->is_reranked && !stats.is_at_provider;
-    if (rc != SHOAL_EUNAVAILABLE && rc != SHOAL_ETIMEOUT && rc != SHOAL_EBUSY) {
+    if ((rc != SHOAL_EUNAVAILABLE && rc != SHOAL_ETIMEOUT && rc != SHOAL_EBUSY) ||
+        query_lacks_model(r->ctx, rc, why)) {
         return rc;
     }
     struct buf problem = buf_make((size_t)2 * ERRBUF_TEXT_MAX);

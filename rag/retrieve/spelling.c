@@ -134,39 +134,55 @@ static enum shoal_err compare(struct suspects *s, const struct passages *found, 
     return SHOAL_OK;
 }
 
-/* The embedder knows a word if that is one token. If it cannot tell, no word is suspect. */
-static void list_suspects(struct model_router *models, const struct collection *c,
-                          const struct query_context *ctx, struct slice question,
-                          const struct words *words, struct suspects *out)
+static void list_long_words(struct slice question, const struct words *words, struct suspects *out)
 {
-    struct suspect all[WORDS_MAX];
+    out->is_english = english_is(question);
+    out->len = 0;
+    const size_t letters_min = out->is_english ? LETTERS_MIN : FOREIGN_LETTERS_MIN;
+    for (size_t i = 0; i < words->len && out->len < WORDS_MAX; i++) {
+        struct suspect *s = &out->list[out->len];
+        *s = (struct suspect){ .word = &words->list[i], .slips = SIZE_MAX };
+        s->len = lower_letters(question, s->word, s->letters);
+        out->len += s->word->content && s->len >= letters_min;
+    }
+}
+
+/* Keeps the words that neither a passage has nor the embedder knows, as one token. If that cannot
+ * tell, no word is suspect. It is not asked, and so not downloaded, if the passages have them all.
+ */
+static enum shoal_err keep_unknown(struct model_router *models, const struct collection *c,
+                                   const struct query_context *ctx, struct suspects *s,
+                                   struct errbuf *why)
+{
     struct slice texts[WORDS_MAX + 1];
     uint32_t tokens[WORDS_MAX + 1];
     uint32_t tokens_max = 0;
-    out->is_english = english_is(question);
-    const size_t letters_min = out->is_english ? LETTERS_MIN : FOREIGN_LETTERS_MIN;
     size_t len = 0;
-    for (size_t i = 0; i < words->len && len < WORDS_MAX; i++) {
-        struct suspect *s = &all[len];
-        *s = (struct suspect){ .word = &words->list[i], .slips = SIZE_MAX };
-        s->len = lower_letters(question, s->word, s->letters);
-        texts[len] = slice_make(s->letters, s->len);
-        len += s->word->content && s->len >= letters_min;
+    for (size_t i = 0; i < s->len; i++) {
+        s->list[len] = s->list[i];
+        texts[len] = slice_make(s->list[len].letters, s->list[len].len);
+        len += s->list[len].slips != 0;
+    }
+    s->len = 0;
+    if (len == 0) {
+        return SHOAL_OK;
     }
     texts[len] = SLICE_LIT("a"); /* Its count is that of a word of one token. */
     const struct worker_texts asked = { .model = document_embedder_for_words(models, c->embedder),
                                         .list = texts,
                                         .len = len + 1,
                                         .wait = { ctx->deadline_ns, ctx->flow } };
-    out->len = 0;
-    if (len == 0 || model_router_count(models, &asked, tokens, &tokens_max, NULL) != SHOAL_OK) {
-        return;
+    struct errbuf trouble = { 0 };
+    const enum shoal_err rc = model_router_count(models, &asked, tokens, &tokens_max, &trouble);
+    if (query_lacks_model(ctx, rc, &trouble)) {
+        return err_repeat(why, rc, &trouble);
     }
-    for (size_t i = 0; i < len && out->len < UNKNOWN_WORDS_MAX; i++) {
+    for (size_t i = 0; rc == SHOAL_OK && i < len && s->len < UNKNOWN_WORDS_MAX; i++) {
         if (tokens[i] > tokens[len]) {
-            out->list[out->len++] = all[i];
+            s->list[s->len++] = s->list[i];
         }
     }
+    return SHOAL_OK;
 }
 
 static void put_variant(struct buf *out, struct slice word, size_t at, size_t dropped,
@@ -233,18 +249,19 @@ enum shoal_err spelling_mend(struct gateway *g, const struct collection *c,
     struct suspects s;
     *out = q->text;
     TRY(words_of(q->text, ctx->arena, &words));
-    if (found->len == 0) {
+    if (found->len == 0 || collection_lacks_model(c)) { /* An embedder knows the right words. */
         return SHOAL_OK;
     }
     for (size_t i = 0; i < words.len; i++) {
         const char *word = q->text.data + words.list[i].begin;
         words.list[i].content &= word >= part.data && word < part.data + part.len;
     }
-    list_suspects(model_router_for(gateway_model_router(g), ctx, c), c, ctx, q->text, &words, &s);
+    list_long_words(q->text, &words, &s);
+    TRY(compare(&s, found, ctx->arena));
+    TRY(keep_unknown(model_router_for(gateway_model_router(g), ctx, c), c, ctx, &s, why));
     if (s.len == 0) {
         return SHOAL_OK;
     }
-    TRY(compare(&s, found, ctx->arena));
     TRY(search_variants(g, c, ctx, *q, &s, why));
     struct buf mended;
     size_t at = 0;

@@ -86,6 +86,7 @@ static enum shoal_err run(const struct document_store *s, const char *operation,
     call.base.names[0] = slice_from_str(s->collection);
     call.base.peer = service_store_peer;
     call.base.deadline_is_given = true;
+    call.base.ctx.download_deadline_ns = 0; /* The sender waits, and can be stopped meanwhile. */
     call.base.options.latest = true;
     call.base.request_bytes = request.len;
     const enum shoal_err rc = admit_and_run(&call, &caller);

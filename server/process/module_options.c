@@ -42,6 +42,14 @@ static const struct config_option models[] = {
       .help = "Whether Granite 3.3 2B is the default language model, which is downloaded at its "
               "first use. That takes 4 GB of memory for models, and none of --model, --models and "
               "--model-keys." },
+    { .key = "prefetch",
+      .kind = CONFIG_STRING,
+      .fallback = "named",
+      .value = "named|all|none",
+      .section = "Models",
+      .help = "Which missing models are downloaded from the start: those that an option or a list "
+              "of your own names, all, or none. The others are downloaded when a request needs "
+              "them." },
     { .key = "provider",
       .kind = CONFIG_STRING,
       .repeats = true,

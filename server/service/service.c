@@ -48,7 +48,10 @@ void service_begin(struct service *s, struct call *call, const struct operation 
                            .gateway = s->config.gateway,
                            .operation = operation,
                            .arena = arena,
-                           .ctx = { .clock = clock, .deadline_ns = deadline_ns, .arena = arena },
+                           .ctx = { .clock = clock,
+                                    .deadline_ns = deadline_ns,
+                                    .arena = arena,
+                                    .download_deadline_ns = UINT64_MAX },
                            .start_ns = clock_mono_ns(clock) };
 }
 
@@ -205,6 +208,10 @@ static void prepare(struct call *call)
 {
     if (call->options.timeout_s > 0) {
         call->ctx.deadline_ns = call->start_ns + call->options.timeout_s * NS_PER_S;
+    }
+    /* A model that came in the last moment would be too late for its work. */
+    if (call->ctx.download_deadline_ns > 0) {
+        call->ctx.download_deadline_ns = (call->start_ns / 2) + (call->ctx.deadline_ns / 2);
     }
     call->ctx.latest = call->options.latest;
     /* A trace tells how many points there are, other tenants' too. */

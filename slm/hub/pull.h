@@ -32,14 +32,6 @@
 /* Bytes of a text that says how far a pull is, with its terminator. */
 #define PULL_STATE_MAX 128
 
-/* Until a download tells a size or has come to the weights, the machine may be offline. */
-static inline bool pull_awaits_hub(const char *fetch)
-{
-    return strcmp(fetch, PULL_WAITING) == 0 ||
-           (strstr(fetch, "fetching") == fetch && strstr(fetch, " MB") == NULL &&
-            strstr(fetch, "safetensors") == NULL);
-}
-
 /* Measures the rate of the step that is under way. It begins as zeros. */
 struct pull_meter {
     uint64_t first, done, total; /* in bytes */

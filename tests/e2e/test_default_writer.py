@@ -5,8 +5,10 @@ import contextlib
 import hashlib
 import json
 import shutil
+import urllib.error
 import urllib.parse
 import urllib.request
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 from hub import Hub, tiny_llama
@@ -16,7 +18,6 @@ from test_folder import HARBOUR, User
 WRITER = "ibm-granite/granite-3.3-2b-instruct"
 NAME = "granite-3.3-2b-instruct"
 ASK = ("ask", "./notes", HARBOUR)
-FETCHED_ONCE = "a model for written answers is fetched once"
 
 
 @pytest.fixture
@@ -66,19 +67,17 @@ def writer(post):
                 messages=[{"role": "user", "content": "Hi"}])["model"]
 
 
-def test_a_chat_begins_the_download_and_the_small_model_serves_until_it_ends(user, hub):
+def test_a_chat_waits_for_the_download_and_gets_no_smaller_model(user, hub):
     hub.weights_given.clear()
     assert "at six" in user.run(*ASK, "--effort", "quick")[0] and not hub.asked
-    with console(user) as post:
-        assert writer(post) == "small"
+    with console(user) as post, ThreadPoolExecutor() as pool:
+        waiting = pool.submit(writer, post)
         until(hub.weights_asked.is_set)
-        reply = post("/v1/collections/{}/ask", question=HARBOUR, instructions="Hurry")
-        answer = reply["result"]
-        assert answer["awaits_model"] and not answer["generated"] and answer["sources"]
-        assert "is being fetched" in answer["answer"] and NAME not in str(answer)
-        assert NAME in reply["warning"] and writer(post) == "small"
+        with pytest.raises(urllib.error.HTTPError) as refused:
+            post("/v1/collections/{}/ask?timeout=2", question=HARBOUR, instructions="Hurry")
         hub.weights_given.set()
-        until(lambda: writer(post) == NAME)
+        assert refused.value.code == 503 and NAME in refused.value.read().decode()
+        assert waiting.result() == NAME
     hub.asked.clear()
     for mode, expected in ("off", "small"), ("on", NAME):
         user.run("config", "set", "writer", mode)
@@ -89,15 +88,17 @@ def test_a_chat_begins_the_download_and_the_small_model_serves_until_it_ends(use
 
 
 def test_a_question_to_a_folder_waits_for_the_model_and_is_answered_once(user, hub):
-    out, err = user.run(*ASK, "--instructions", "Hurry", "--json")
+    out, _ = user.run(*ASK, "--instructions", "Hurry", "--json")
     events = [json.loads(line) for line in out.splitlines()]
-    assert FETCHED_ONCE in err and NAME in user.run("model", "list")[0]
-    assert [event["type"] for event in events].count("done") == 1 and "awaits_model" not in out
+    assert NAME in user.run("model", "list")[0]
+    assert [event["type"] for event in events].count("done") == 1
 
 
-def test_a_failed_download_leaves_the_passages_and_says_why(user, hub):
+def test_a_failed_download_leaves_the_passages_only_to_a_partial_answer(user, hub):
     del hub.files[WRITER]
-    out, _ = user.run(*ASK, "--instructions", "Hurry")
+    out, err = user.run(*ASK, "--instructions", "Hurry", code=1)
+    assert not out and f"{NAME} cannot be fetched" in err and "`quick`" in err
+    out, _ = user.run(*ASK, "--instructions", "Hurry", "--partial")
     assert "at six" in out and f"No language model has written this: {NAME}" in out
 
 
@@ -105,9 +106,9 @@ def test_a_failed_download_leaves_the_passages_and_says_why(user, hub):
                                  {"SHOALD_MODEL": "small"}])
 def test_it_is_not_fetched_if_it_is_off_has_no_room_or_another_is_named(user, hub, env):
     user.env |= env
-    out, err = user.run(*ASK, "--effort", "thorough")
+    out, _ = user.run(*ASK, "--effort", "thorough")
     assert "at six" in out and "small has the answer mode `none`" in out
-    assert FETCHED_ONCE not in err and not hub.asked
+    assert not hub.asked
 
 
 def test_the_settings_of_an_earlier_release_are_read(user, hub):

@@ -130,11 +130,10 @@ def before_download(folder, hub):
     return Shoald(folder / "data", roles=ALL_ROLES, args=["--models", models], env=env)
 
 
-def test_a_machine_that_cannot_fetch_it_takes_the_small_embedder(tmp_path):
+def test_a_machine_that_cannot_fetch_it_does_not_take_the_small_embedder(tmp_path):
     with Hub({}) as hub, before_download(tmp_path, hub) as offline:
-        assert create(offline, "docs") == SMALL_EMBEDDER
-        assert offline.times_logged("gets the small embedder") == 1
-        fill(offline, "docs")
+        until(lambda: offline.times_logged("a model cannot be fetched"), [offline])
+        assert create(offline, "docs") == DOCUMENT_EMBEDDER
 
 
 def test_a_collection_made_during_the_download_has_the_right_fingerprint(server, tmp_path):

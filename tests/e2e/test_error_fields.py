@@ -85,7 +85,7 @@ def test_a_workers_download_is_the_cause_of_a_refusal_and_of_a_backlog(
     monkeypatch.delenv("SHOALD_DOCUMENT_EMBEDDER")
     with Hub(tiny_models()) as hub, new_machine(tmp_path, hub) as server:
         server.ok("PUT", NOTES, {"embedder": FAST})
-        status, reply = server.call("PUT", NOTES + "/documents", DOCUMENTS)
+        status, reply = server.call("PUT", NOTES + "/documents?timeout=1", DOCUMENTS)
         assert (status, reply["status"]["cause"]) == (503, "model_downloading")
         server.ok("PUT", NOTES + "/documents", {**DOCUMENTS, "defer": True})
         until(lambda: server.ok("GET", NOTES + "/backlog").get("cause") == "model_downloading",

@@ -6,7 +6,7 @@ import os
 from pathlib import Path
 
 import pytest
-from hub import Hub, tiny_bert, tiny_encoder, tiny_llama, tiny_roberta
+from hub import Hub, tiny_bert, tiny_encoder, tiny_roberta
 from shoald import ALL_ROLES, MODELS, Shoald, link_models, until
 
 PACKAGED = json.loads((Path(__file__).parents[2] / "python/models.json").read_text())
@@ -23,7 +23,6 @@ def default_embedder(monkeypatch):
 def tiny_models():
     reranker = tiny_encoder("bert", "BertForSequenceClassification", HEAD, id2label={"0": "score"})
     return {
-        "a/chat": tiny_llama(),
         f"a/{SMALL}": tiny_bert(),
         f"a/{FAST}": tiny_bert(),
         f"a/{DOCUMENTS}": tiny_bert(),
@@ -34,12 +33,12 @@ def tiny_models():
 
 
 @contextlib.contextmanager
-def new_machine(folder, hub):
+def new_machine(folder, hub, *more):
     """It has the wheel's list, whose downloads stop before the first weights."""
     listed = [m | {"source": f"a/{m['name']}"} for m in PACKAGED if m["kind"] != "entailment"]
     (folder / "models.json").write_text(json.dumps(listed))
     env = {"HF_ENDPOINT": hub.url, "no_proxy": "*", "XDG_DATA_HOME": str(folder / "home")}
-    args = ["--models", folder, "--model", "a/chat"]
+    args = ["--models", folder, *more]
     hub.weights_given.clear()
     with Shoald(folder / "data", roles=ALL_ROLES, args=args, env=env) as server:
         try:
@@ -65,41 +64,45 @@ def store(server, *texts):
     server.ok("PUT", NOTES + "/documents", {"documents": documents, "defer": True})
 
 
-def search(server, text):
-    return server.ok("POST", NOTES + "/search", {"text": text, "rerank": True})
+def search(server, text, arguments=""):
+    return server.call("POST", f"{NOTES}/search{arguments}", {"text": text, "rerank": True})
 
 
-def test_words_are_found_on_a_machine_that_can_fetch_nothing(tmp_path):
+def test_a_machine_that_can_fetch_nothing_finds_words_for_a_partial_search(tmp_path):
     with Hub({}) as hub, new_machine(tmp_path, hub) as server:
         store(server, "The harbour opens at six.", "Bread needs flour.")
-        assert [p["document"] for p in search(server, "harbour")["passages"]] == ["0"]
+        status, reply = search(server, "harbour")
+        assert (status, reply["status"]["cause"]) == (503, "model_missing")
+        _, reply = search(server, "harbour", "?partial=true")
+        assert [p["document"] for p in reply["result"]["passages"]] == ["0"]
+        assert "by words alone" in reply["warning"]
         assert server.ok("GET", NOTES + "/embedder")["embedder"] == DOCUMENTS
 
 
-def test_models_come_as_a_question_needs_them_and_not_for_other_languages(tmp_path):
-    with Hub(tiny_models()) as hub, new_machine(tmp_path, hub) as server:
-        until(hub.weights_asked.is_set, [server])
-        store(server, "The harbour opens at six.")
-        order = [RERANKER, DOCUMENTS, READER, SMALL, FAST, "chat"]
+def test_models_are_prefetched_as_a_question_needs_them(tmp_path):
+    with Hub(tiny_models()) as hub, new_machine(tmp_path, hub, "--prefetch", "all") as server:
+        order = [DOCUMENTS, RERANKER, MULTILINGUAL, READER, SMALL, FAST]
         assert fetched_in_the_end(server, hub) == order
-        assert models(server)[MULTILINGUAL]["on_demand"]
-        request = {"model": MULTILINGUAL, "query": "a", "documents": ["b"]}
-        until(lambda: server.call("POST", "/v1/rerank", request)[0] == 200, [server])
 
 
 def test_the_large_embedder_is_not_fetched_unless_a_collection_gets_it(tmp_path):
     with Hub(tiny_models()) as hub, new_machine(tmp_path, hub) as server:
-        until(hub.weights_asked.is_set, [server])
         server.ok("PUT", NOTES, {"embedder": "fast"})
-        assert fetched_in_the_end(server, hub) == [RERANKER, FAST, READER, SMALL, "chat"]
+        assert not hub.asked
+        document = {"id": "a", "text": "The harbour opens at six."}
+        server.ok("PUT", NOTES + "/documents", {"documents": [document], "defer": True})
+        until(lambda: "fetch" in models(server)[FAST], [server])
+        assert fetched_in_the_end(server, hub) == [FAST]
 
 
-def test_another_language_has_its_model_fetched_next(tmp_path):
+def test_another_language_gets_its_own_reranker(tmp_path):
     with Hub(tiny_models()) as hub, new_machine(tmp_path, hub) as server:
-        until(hub.weights_asked.is_set, [server])
+        hub.weights_given.set()
+        del hub.files[f"a/{DOCUMENTS}"]  # A tiny one would not have the known fingerprint.
         store(server, "Le port est ouvert à six heures.", "Le port est fermé pour les fêtes.")
-        assert search(server, "Quand est-ce que le port est ouvert ?")["passages"]
-        assert fetched_in_the_end(server, hub)[:3] == [RERANKER, DOCUMENTS, MULTILINGUAL]
+        _, reply = search(server, "Quand est-ce que le port est ouvert ?", "?partial=true")
+        assert reply["result"]["reranked"]
+        assert RERANKER not in str(hub.asked) and MULTILINGUAL in str(hub.asked)
 
 
 def niceness_of_embedding(server):

@@ -296,12 +296,12 @@ def test_a_question_waits_for_the_models_that_can_be_had(user):
             with contextlib.closing(Terminal(user, "chat", "./notes")) as chat:
                 chat.read("> ")
                 chat.type(HARBOUR + "\r")
-                chat.read("the question waits")
+                chat.read("late is being downloaded")
                 os.write(chat.master, b"\x03")
                 assert "at six" not in chat.read("> ")
             until(lambda: not user.servers())
-            with user.running("ask", "./notes", HARBOUR) as ask:
-                assert any("the question waits" in line for line in ask.stderr)
+            with user.running("ask", "./notes", HARBOUR, "--partial") as ask:
+                assert any("late is being downloaded" in line for line in ask.stderr)
                 assert not select.select([ask.stdout], [], [], 0.3)[0]
                 hub.weights_given.set()
                 assert "at six" in ask.stdout.read() and ask.wait() == 0

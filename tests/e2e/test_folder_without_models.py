@@ -1,4 +1,5 @@
-"""A folder whose models cannot be had is searched by its words, and the cause is told once."""
+"""A folder whose models cannot be had is searched by its words, and the cause is told once. After a
+failed download that takes --partial."""
 
 import contextlib
 import json
@@ -37,14 +38,14 @@ def shell_of(home, program, **env):
         shell.piped("folders", "stop")
 
 
-def check(shell, cause):
+def check(shell, cause, *options):
     for run in (shell.shown, shell.piped):
         for command in ("ask", "search"):
-            got = run(command, "./notes", QUESTION)
+            got = run(command, "./notes", QUESTION, *options)
             told = " ".join((got.text + got.notes).split())
             assert "Long boats need a pilot." in got.text and "booked at the office" in got.text
-            assert told.count(cause) == 1 and "waits for the models" not in told, told
-            assert "do not say" not in told and "--roles" not in told and "Its download" not in told
+            assert told.count(cause) == 1, told
+            assert "do not say" not in told and "--roles" not in told and "made without" not in told
     found = shell.piped("grep", "./notes", "booked")
     assert (found.raw, found.notes) == ("notes/fees.txt:1:A pilot is booked at the office.\n", "")
 
@@ -59,45 +60,9 @@ def test_a_failed_download_leaves_keyword_hits(tmp_path, program, hub):
                else f"http://127.0.0.1:{closed.getsockname()[1]}",
                "HF_HUB_OFFLINE": str(int(hub == "offline"))}
         with shell_of(tmp_path, program, SHOALD_MODELS=str(tmp_path / "models"), **env) as shell:
-            check(shell, "cannot be fetched")
-
-
-def test_a_question_waits_for_no_other_model_once_the_embedder_has_failed(tmp_path, program):
-    """The hub lacks the embedder, and holds the reranker back until the question is answered."""
-    listed = [{"name": "gone", "kind": "embedder", "source": "someone/Gone", "dims": 64},
-              {"name": "late", "kind": "reranker", "source": "someone/Late", "dims": 64}]
-    (tmp_path / "models").mkdir()
-    (tmp_path / "models/models.json").write_text(json.dumps(listed))
-    with Hub({"someone/Late": tiny_bert()}) as hub, shell_of(
-            tmp_path, program, SHOALD_MODELS=str(tmp_path / "models"), HF_ENDPOINT=hub.url,
-            HF_HUB_DOWNLOAD_TIMEOUT="3600") as shell:
-        hub.weights_given.clear()
-        try:
-            assert "Long boats need a pilot." in shell.piped("ask", "./notes", QUESTION).text
-        finally:
-            hub.weights_given.set()
-
-
-@pytest.mark.skipif(not MODELS.is_dir(), reason="no models")
-def test_a_question_is_answered_while_the_later_models_are_held_back(tmp_path, program):
-    fetched = {model["name"]: model for model in json.loads((MODELS / "models.json").read_text())}
-    small, fast, *needed, judge, other_languages = json.loads(LISTED.read_text())
-    listed = [fetched[model["name"]] for model in needed]
-    (tmp_path / "models").mkdir()
-    for model in listed:
-        (tmp_path / "models" / model["file"]).symlink_to(MODELS / model["file"])
-    listed = [small, fast, *listed, judge, other_languages]
-    (tmp_path / "models/models.json").write_text(json.dumps(listed))
-    late = {model["source"].partition("@")[0]: tiny_bert() for model in (small, fast, judge)}
-    with Hub(late) as hub, shell_of(tmp_path, program, SHOALD_MODELS=str(tmp_path / "models"),
-                                    HF_ENDPOINT=hub.url, HF_HUB_DOWNLOAD_TIMEOUT="3600") as shell:
-        hub.weights_given.clear()
-        try:
-            got = shell.piped("ask", "./notes", "Where is a pilot booked?")
-        finally:
-            hub.weights_given.set()
-    told = " ".join((got.text + got.notes).split())
-    assert "at the office" in got.text and "fees.txt" in got.text and "no vector yet" not in told
+            check(shell, "cannot be fetched", "--partial")
+            refused = shell.shown("search", "./notes", QUESTION, code=1)
+            assert not refused.text and "cannot be fetched" in refused.notes
 
 
 def test_the_first_question_has_vectors_if_the_embedder_comes_last(tmp_path, program):

@@ -89,10 +89,12 @@ def without_file(folder: Path, hub: Hub) -> Shoald:
     return Shoald(folder / "data", roles=ALL_ROLES, args=args, env=env)
 
 
-def test_a_machine_that_cannot_fetch_it_says_so(tmp_path: Path) -> None:
+def test_a_failed_download_gives_no_collection_a_lesser_embedder(tmp_path: Path) -> None:
     with Hub({}) as hub, without_file(tmp_path, hub) as offline:
-        embedder, warning = create(offline, "docs")
-    assert embedder == DOCUMENT_EMBEDDER and f"{LARGE_EMBEDDER} cannot be fetched" in warning
+        assert create(offline, "docs") == (LARGE_EMBEDDER, "")
+        status, reply = offline.call("PUT", "/v1/collections/docs/documents", DOCUMENTS)
+        assert status == 503 and f"{LARGE_EMBEDDER} cannot be fetched" in reply["status"]["error"]
+        assert create(offline, "later") == (LARGE_EMBEDDER, "")
 
 
 def test_a_collection_made_during_the_download_gets_it(server: Shoald, tmp_path: Path) -> None:

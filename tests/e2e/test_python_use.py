@@ -293,44 +293,6 @@ def fetched(folder):
     return sorted(path.name for path in (folder / "shoal/models").iterdir())
 
 
-ALL_FETCHED = ["models.json", "tiny-bert.gguf", "tiny-llama.gguf"]
-
-
-def test_a_short_script_shows_the_download_and_finishes_it(hub, tmp_path):
-    """Another process holds the second model back until the script has answered without it."""
-    program = "import shoal; db = shoal.open('data'); db.add('a b'); print(db.ask('a').notes)"
-    env = new_user(tmp_path, hub)
-    with Hub(hub.files) as slow:
-        slow.weights_given.clear()
-        with start({**env, "HF_ENDPOINT": slow.url}, tmp_path, BIN / "shoal", "model", "pull",
-                   LLAMA) as pull:
-            assert slow.weights_asked.wait(scaled(60))
-            with start(env, tmp_path, sys.executable, "-c", program) as process:
-                told = next((line for line in process.stderr if "finishing" in line), None)
-                pull.kill()
-                slow.weights_given.set()
-                assert told and "tiny-llama" in process.stdout.readline()
-                assert "shoal: tiny-llama: " in process.stderr.read() and process.wait() == 0
-    assert fetched(tmp_path) == ALL_FETCHED
-
-
-def test_an_answer_names_the_model_that_it_lacks(hub, tmp_path):
-    env = new_user(tmp_path, hub)
-    (tmp_path / "list/models.json").write_text(json.dumps([
-        {"name": "tiny-bert", "kind": "embedder", "source": BERT, "dims": 64},
-        {"name": "lost-reader", "kind": "reader", "source": "nobody/lost-reader", "dims": 64}]))
-    program = "import shoal; db = shoal.open('data'); db.add('a b'); print(db.ask('Who?').notes)"
-    assert "made without the model lost-reader" in script(env, tmp_path, program)
-
-
-def test_the_model_under_way_is_shown_before_those_that_wait(shoal, capsys):
-    told = [{"models": [{"name": "a", "fetch": "waiting to be fetched"},
-                        {"name": "b", "fetch": "converting"}]},
-            {"models": [{"name": "a", "fetch": "failed"}, {"name": "b"}]}]
-    shoal._download.finish(lambda: told.pop(0))
-    assert not told and capsys.readouterr().err.endswith("shoal: b: converting\n")
-
-
 def test_two_programs_wait_for_one_download(hub, tmp_path):
     (tmp_path / "a.txt").write_text("a b")
     with Hub(hub.files) as slow:
@@ -343,16 +305,8 @@ def test_two_programs_wait_for_one_download(hub, tmp_path):
             slow.weights_given.set()
             said = [p.communicate(timeout=scaled(60))[1] for p in (a, b)]
     assert all(told) and a.returncode == b.returncode == 0, said
-    assert fetched(tmp_path) == ALL_FETCHED
-    assert sum(m == "GET" and p.endswith(".safetensors") for m, p, _ in slow.asked) == 2
-
-
-def test_a_short_command_finishes_the_download(hub, tmp_path):
-    (tmp_path / "a.txt").write_text("a b")
-    with Hub({BERT: hub.files[BERT], LLAMA: tiny_llama(layers=8)}) as own:
-        subprocess.run([BIN / "shoal", "--url", f"file://{tmp_path}/b", "ingest", "c", "a.txt"],
-                       env=new_user(tmp_path, own), cwd=tmp_path, check=True, timeout=scaled(60))
-    assert fetched(tmp_path) == ALL_FETCHED
+    assert fetched(tmp_path) == ["models.json", "tiny-bert.gguf"]
+    assert sum(m == "GET" and p.endswith(".safetensors") for m, p, _ in slow.asked) == 1
 
 
 def test_a_download_that_cannot_be_made_fails_at_once(hub, tmp_path):

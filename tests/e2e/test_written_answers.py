@@ -169,9 +169,11 @@ def test_that_model_is_fetched_when_an_answer_first_needs_it(tmp_path):
             rig.fill(notes=FILES)
             assert rig.ask("notes", "I smell, where do I wash?", "Use the showers for free.")
             assert not hub.asked
-            answer = rig.ask("notes", "Wo finde ich denn Bücher zum Mitnehmen?")
-            assert answer["awaits_model"] and answer["sources"] and not rig.prompts()
-            until(lambda: any(CHECKER in path.lower() for _, path, _ in hub.asked))
+            provider.requests.clear()
+            question = {"question": "Wo finde ich denn Bücher zum Mitnehmen?"}
+            status, reply = rig.server.call("POST", "/v1/collections/notes/ask", question)
+            assert status == 503 and f"{CHECKER} cannot be fetched" in reply["status"]["error"]
+            assert not provider.sent("chat/completions")
 
 
 @pytest.mark.parametrize("form", ["{}", "{}; That is the sum.", "```sql\n{}\n```\nThat is it."])

@@ -49,8 +49,6 @@ struct printed_answer {
     bool has_timings;
     bool is_unsure; /* The text is an unverified quote or refers to the sources. */
     bool is_folder;
-    bool is_repeated; /* The sources have been shown before a wait for the model. */
-    bool is_put_off;  /* The model is being fetched, so the question will be asked again. */
     bool has_passages;
     bool is_held;              /* The text waits for the verdict, which decides on the layout. */
     bool in_line;              /* In a pipe, the answer's text has not ended its line. */
@@ -434,9 +432,8 @@ static void take_passages(struct printed_answer *a, struct json_value v, struct 
         a->is_held = a->is_terminal && a->sources.len > 0 && !json_is_true(v, "writing");
     }
     if (a->is_terminal && json_is_true(v, "writing")) { /* People read them while they wait. */
-        memset(a->is_done, a->is_repeated, sizeof(a->is_done));
         print_sources(a, "Sources:\n");
-        (void)fputs(a->is_repeated ? "" : "\n", stdout);
+        (void)fputs("\n", stdout);
     }
 }
 
@@ -448,15 +445,11 @@ static bool on_event(void *arg, const char *json)
     if (a->outcome->is_canceled != NULL && a->outcome->is_canceled(NULL)) {
         return false;
     }
-    if (a->is_put_off) { /* The request goes on, since that begins the download. */
-        return true;
-    }
     keep_error(a, json_parse(slice_from_str(json), &doc, NULL));
     if (doc == NULL) {
         return false;
     }
     const struct json_value v = json_root(doc);
-    a->is_put_off = a->is_folder && json_is_true(v, "awaits_model");
     const bool has_passages = json_get(v, "passages", &passages) && json_len(passages) > 0;
     const bool is_kept = has_passages && !a->json && a->found[1] == NULL;
     a->has_passages |= has_passages;
@@ -468,7 +461,7 @@ static bool on_event(void *arg, const char *json)
         const struct slice text = cli_text(v, "answer", "");
         a->outcome->answer = mem_strndup(text.data, text.len);
     }
-    if (!a->json || a->is_put_off) {
+    if (!a->json) {
         print_event(a, v);
     } else if (!a->is_terminal) {
         printf("%s\n", json);
@@ -485,9 +478,7 @@ static bool on_event(void *arg, const char *json)
     return true;
 }
 
-/* *is_put_off tells whether the last attempt was, and then whether this one is. */
-static int print_attempt(struct cli *cli, struct json_kv question, struct ask_outcome *outcome,
-                         bool *is_put_off)
+int ask_print(struct cli *cli, struct json_kv question, struct ask_outcome *outcome)
 {
     struct errbuf why = { 0 };
     struct printed_answer a = {
@@ -497,7 +488,6 @@ static int print_attempt(struct cli *cli, struct json_kv question, struct ask_ou
         .is_verbose = config_bool(cli->options, "verbose") || !terminal_is(stdout),
         .has_timings = config_bool(cli->options, "verbose"),
         .is_folder = cli->folder != NULL,
-        .is_repeated = *is_put_off,
     };
     arena_init(&a.arena, HIT_DISPLAY_BYTES_MAX);
     buf_init(&a.said, HIT_DISPLAY_BYTES_MAX);
@@ -519,29 +509,13 @@ static int print_attempt(struct cli *cli, struct json_kv question, struct ask_ou
     json_free(a.cited == a.found[0] || a.cited == a.found[1] ? NULL : a.cited);
     json_free(a.found[0]);
     json_free(a.found[1]);
-    *is_put_off = a.is_put_off && rc == SHOAL_OK;
     return cli_report(rc, &why);
-}
-
-int ask_print(struct cli *cli, struct json_kv question, struct ask_outcome *outcome)
-{
-    bool is_put_off = false;
-    int code = print_attempt(cli, question, outcome, &is_put_off);
-    if (is_put_off) {
-        cli_note("a model for written answers is fetched once; `--effort quick` or "
-                 "`shoal config set writer off` does without it");
-    }
-    while (is_put_off) {
-        CLI_TRY(cli_await_writer(cli, outcome->is_canceled));
-        code = print_attempt(cli, question, outcome, &is_put_off);
-    }
-    return code;
 }
 
 static int run_ask(struct cli *cli)
 {
     struct ask_outcome outcome = { .answer = NULL };
-    CLI_TRY(cli_refresh_to_ask(cli, cli->words[1], NULL));
+    CLI_TRY(cli_refresh(cli, &(struct folder_wait){ .wants_vectors = true }));
     const int code = ask_print(cli, KV("question", cli->words[1]), &outcome);
     mem_free(outcome.answer);
     return code;

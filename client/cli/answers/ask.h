@@ -1,4 +1,4 @@
-/* What `shoal ask`, `shoal chat` and `shoal eval` share. Threads: one. */
+/* What `shoal ask` and `shoal chat` share. Threads: one. */
 #ifndef SHOAL_CLIENT_CLI_ASK_H
 #define SHOAL_CLIENT_CLI_ASK_H
 

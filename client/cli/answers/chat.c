@@ -7,6 +7,7 @@
 #include "client/cli/core/command.h"
 #include "client/cli/core/hints.h"
 #include "client/cli/core/terminal.h"
+#include "client/cli/display/download_line.h"
 #include "client/cli/folders/refresh.h"
 
 #include <histedit.h>
@@ -185,7 +186,9 @@ static int take_turn(struct chat_session *s, char *question)
     struct ask_outcome outcome = { .is_canceled = is_interrupted };
     const struct json_kv messages = KV_ARRAY("messages", KV_BY(NULL, put_turns, s),
                                              MESSAGE("user", question));
-    int code = cli_refresh_to_ask(s->cli, question, is_interrupted);
+    const struct folder_wait wait = { .is_canceled = is_interrupted, .wants_vectors = true };
+    download_line_cancel_by(is_interrupted);
+    int code = cli_refresh(s->cli, &wait);
     code = code == CLI_OK ? ask_print(s->cli, messages, &outcome) : code;
     if (outcome.answer == NULL) {
         mem_free(question);
@@ -279,5 +282,4 @@ const struct cli_command cli_chat_command = {
     .usage = "chat NAME, or shoal chat FOLDER",
     .name_at = 1,
     .takes_folder = true,
-    .lasts = true,
 };

@@ -329,5 +329,4 @@ const struct cli_command cli_mcp_command = {
     .timeout_ms = 300000,
     .name_at = 1,
     .takes_folder = true,
-    .lasts = true,
 };

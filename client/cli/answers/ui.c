@@ -207,5 +207,4 @@ const struct cli_command cli_ui_command = {
     .usage = "ui [NAME], or shoal ui FOLDER",
     .name_at = 1,
     .takes_folder = true,
-    .lasts = true,
 };

@@ -56,7 +56,6 @@ struct cli_command {
     size_t name_at;      /* which word is a collection's name; 0: none */
     bool takes_text;     /* behind the name; it needs no quotation marks */
     bool takes_folder;   /* in the place of the name, which is its first word */
-    bool lasts;          /* Models are fetched while it runs, so its end waits for none. */
 };
 
 /* Returns the command's form with this number, or NULL behind the last. */

@@ -53,7 +53,8 @@ const struct config_option cli_options[] = {
           "search, context, ask, chat, eval, examples, grep, outline, read, tables, sql, export: "
           "one reads from any replica; majority and leader see every acknowledged write." },
     { FLAG("partial"), .help = "search, context, ask, chat, eval, examples, mcp: goes on without "
-                               "shards that do not answer. snapshot create, snapshot adopt: goes "
+                               "shards that do not answer, and models that cannot be downloaded. "
+                               "snapshot create, snapshot adopt: goes "
                                "on without collections that it cannot save." },
     { FLAG("json"), .help = "Prints answers as JSON." },
     { FLAG("verbose"), .help = "ask, chat: shows timings, and on a terminal the confidence." },

@@ -30,6 +30,7 @@
 struct said {
     const struct clock *clock;
     struct progress progress;
+    struct progress download; /* It has no clock until the first note of one. */
     size_t left_out;
     size_t gone;
 };
@@ -73,6 +74,13 @@ static void tell(const char *path, const char *text, size_t len)
 static bool on_event(void *arg, const struct ingest_event *e)
 {
     struct said *said = arg;
+    if (e->kind == INGEST_NOTE && e->note == NOTE_DOWNLOAD) {
+        if (said->download.clock == NULL) {
+            progress_begin(&said->download, said->clock);
+        }
+        progress_show(&said->download, 0, 0, false, "%s", e->text);
+        return true;
+    }
     switch (e->kind) {
     case INGEST_PROGRESS: show(said, e); break;
     case INGEST_LEFT_OUT:
@@ -272,6 +280,8 @@ static bool on_mirror_event(void *said, const struct shoal_ingest_event *e)
     const struct ingest_event event = { .kind = e->kind == SHOAL_INGEST_PROGRESS   ? INGEST_PROGRESS
                                                 : e->kind == SHOAL_INGEST_LEFT_OUT ? INGEST_LEFT_OUT
                                                                                    : INGEST_NOTE,
+                                        .note = e->note == SHOAL_NOTE_DOWNLOAD ? NOTE_DOWNLOAD
+                                                                               : NOTE_OTHER,
                                         .path = e->path,
                                         .text = e->text,
                                         .files_done = e->files_done,

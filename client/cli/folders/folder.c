@@ -9,6 +9,7 @@
 #include "client/cli/folders/folder_checks.h"
 #include "client/cli/folders/folder_collection.h"
 #include "client/cli/folders/migrate/earlier_index.h"
+#include "client/handle.h"
 #include "extract/extract.h"
 
 #include <errno.h>
@@ -403,6 +404,8 @@ enum shoal_err folder_begin(struct folder *f, struct folder_session *session, st
                 SHOAL_E_OK ||
             shoal_share(s->admin, 0, &session->admin, NULL) != SHOAL_E_OK) {
             rc = SHOAL_ENOMEM;
+        } else {
+            session->db->partial = config_bool(f->cli->options, "partial");
         }
     }
     if (rc != SHOAL_OK) {

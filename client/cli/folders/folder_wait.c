@@ -40,10 +40,11 @@ struct folder_waiter {
     struct progress progress;
     uint64_t sums[SUMS_LEN];
     uint64_t left_out;
-    uint64_t rest;  /* passages, scans and originals */
-    double moved_s; /* when `rest` last changed, or nothing kept it from that */
-    uint64_t files; /* Those to read count twice, and those to keep once. */
-    double read_s;  /* when `files` last changed, or the source did not fail */
+    uint64_t rest;    /* passages, scans and originals */
+    double moved_s;   /* when `rest` last changed, or nothing kept it from that */
+    double patient_s; /* when its patience has begun, which a download does not use up */
+    uint64_t files;   /* Those to read count twice, and those to keep once. */
+    double read_s;    /* when `files` last changed, or the source did not fail */
 };
 
 static void take_news(struct folder_waiter *w, struct json_value source, struct json_value notes)
@@ -121,23 +122,30 @@ static enum shoal_err judge_rest(struct folder_waiter *w, struct json_value sour
     const double now_s = progress_seconds(&w->progress);
     const bool has_problem = json_copy_string(backlog, "problem", problem, sizeof(problem));
     const enum err_cause cause = err_cause_from_word(cli_text(backlog, "cause", ""));
-    const bool is_away = has_problem && !(w->wait->has_fetched && cause == ERR_CAUSE_MODEL_COMING);
+    const bool is_downloading = has_problem && cause == ERR_CAUSE_MODEL_COMING;
+    const bool is_away = has_problem && !is_downloading;
     const bool waits_for_vectors = w->wait->wants_vectors && pending > 0 && !is_away;
     const double rest_s = scans * SCAN_SECONDS + pending * PASSAGE_SECONDS;
     const uint64_t rest = (uint64_t)(pending + scans + originals);
-    if (!has_problem || rest != w->rest || cause == ERR_CAUSE_MODEL_COMING) {
+    if (!has_problem || rest != w->rest || is_downloading) {
         w->rest = rest;
         w->moved_s = now_s;
     }
-    if (w->needs_all && now_s - w->moved_s > STUCK_SECONDS) {
+    if (waits_for_vectors && is_downloading) {
+        w->patient_s = now_s;
+    }
+    if (w->needs_all && (cause == ERR_CAUSE_MODEL_MISSING || now_s - w->moved_s > STUCK_SECONDS)) {
         return err_set(why, SHOAL_EUNAVAILABLE, "the index cannot be completed: %s", problem);
     }
     w->is_over = !w->needs_all && !(w->wait->needs_originals && originals > 0) &&
-                 !((scans > 0 || waits_for_vectors) && now_s + rest_s < PATIENCE_SECONDS);
+                 !((scans > 0 || waits_for_vectors) &&
+                   now_s - w->patient_s + rest_s < PATIENCE_SECONDS);
     if (cli_number(backlog, "seconds_left") >= 1) {
         progress_print_left(left, cli_number(backlog, "seconds_left") + scans * SCAN_SECONDS);
     }
-    if (!w->is_over && !w->wait->shows_no_progress) {
+    if (!w->is_over && !w->wait->shows_no_progress && is_downloading) {
+        progress_show(&w->progress, 0, 0, false, "%s", problem);
+    } else if (!w->is_over && !w->wait->shows_no_progress) {
         char work[WORK_MAX] = "";
         add_work(work, pending, "passage", "embed");
         add_work(work, scans, "scan", "read");

@@ -10,11 +10,10 @@
 /* Every command waits for the words of all files, and for a few scans. */
 struct folder_wait {
     bool (*is_canceled)(void *arg); /* gets NULL; may be NULL */
-    bool wants_vectors;             /* It waits for a few of them, unless the embedder is away. */
-    bool has_fetched;               /* So a report that the embedder is coming is out of date. */
-    bool needs_originals;           /* It waits for all of them. */
-    bool needs_all;                 /* as with --wait */
-    bool is_brief;                  /* --wait does not apply. */
+    bool wants_vectors;   /* It waits for the embedder's download, and for a few of them. */
+    bool needs_originals; /* It waits for all of them. */
+    bool needs_all;       /* as with --wait */
+    bool is_brief;        /* --wait does not apply. */
     bool shows_no_progress;
     uint64_t limit_ns; /* It goes on after this time, whatever is left; 0: no limit. */
 };

@@ -56,13 +56,3 @@ int cli_refresh(struct cli *cli, const struct folder_wait *wait)
     }
     return cli_report(rc, &why);
 }
-
-int cli_refresh_to_ask(struct cli *cli, const char *question, bool (*is_canceled)(void *arg))
-{
-    struct folder_wait wait = { .is_canceled = is_canceled, .wants_vectors = true };
-    CLI_TRY(cli_refresh(cli, &wait));
-    if (cli->folder != NULL) {
-        CLI_TRY(cli_await_models(cli, question, is_canceled, &wait.has_fetched));
-    }
-    return wait.has_fetched ? cli_refresh(cli, &wait) : CLI_OK;
-}

@@ -2,9 +2,12 @@
  */
 #include "client/cli/models/model.h"
 
+#include "base/err_cause.h"
+#include "base/err_json.h"
 #include "client/cli/core/progress.h"
 #include "client/cli/folders/folder_checks.h"
 #include "client/cli/folders/refresh.h"
+#include "client/download_wait.h"
 #include "client/handle.h"
 
 #include <stdio.h>
@@ -71,18 +74,36 @@ static int print_report(struct json_value items, struct json_value check)
     return print_way(check);
 }
 
-static int examine(struct cli *cli)
+/* Over NNG, a refusal comes as the last event. */
+static enum shoal_err run_exam(const struct cli *cli, const char *path, uint32_t timeout_ms,
+                               struct exam_watch *w, struct errbuf *why)
 {
     struct backend *b = cli->db->backend;
+    json_free(TAKE(w->last));
+    TRY(b->ops->stream(b, "POST", path, SLICE_LIT("{}"), handle__terms(cli->db, timeout_ms),
+                       on_report, w, why));
+    if (w->last == NULL || !json_has_string(json_root(w->last), "type", "error")) {
+        return SHOAL_OK;
+    }
+    const struct json_value error = json_root(w->last);
+    return err_receive(why, SHOAL_EUNAVAILABLE, cli_text(error, "message", ""),
+                       err_detail_of(error));
+}
+
+static int examine(struct cli *cli)
+{
     struct exam_watch w = { .last = NULL };
+    struct download_wait download = { .db = cli->db };
     struct errbuf why = { 0 };
     char path[CLI_PATH_MAX];
     const uint32_t ms = config_is_set(cli->options, "timeout") ? cli->timeout_ms : EXAM_TIMEOUT_MS;
     CLI_TRY(cli_report(cli_path(cli, ROUTE, path, &why), &why));
     progress_begin(&w.progress, cli->clock);
     w.progress.shown_ns = 0; /* The first item may take a minute, so its line is shown at once. */
-    const enum shoal_err rc = b->ops->stream(b, "POST", path, SLICE_LIT("{}"),
-                                             handle__terms(cli->db, ms), on_report, &w, &why);
+    enum shoal_err rc;
+    do {
+        rc = run_exam(cli, path, ms, &w, &why);
+    } while (download_wait_again(&download, &rc, &why));
     SCOPED(json_free) struct json_doc *last = w.last;
     progress_erase();
     if (last == NULL) {
@@ -126,11 +147,9 @@ const struct cli_form model_check_forms[] = {
 static int run_in_session(struct cli *cli)
 {
     struct errbuf why = { 0 };
-    bool has_waited;
     CLI_TRY(cli_report(folder_checks_prepare(&why), &why));
     CLI_TRY(cli_report(folder_begin(cli->folder, cli->session, &why), &why));
     cli->db = cli->session->db;
-    CLI_TRY(cli_await_models(cli, NULL, NULL, &has_waited));
     CLI_TRY(cli_dispatch(cli));
     return cli_report(folder_checks_save(cli->db, &why), &why);
 }

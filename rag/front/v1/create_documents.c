@@ -31,6 +31,15 @@ static bool recall_fingerprint(const struct served_model *model, struct embedder
     return known != NULL;
 }
 
+static bool is_known_and_missing(struct model_router *router, struct slice name,
+                                 struct served_model *model, struct embedder_fingerprint *out)
+{
+    (void)slice_put(model->name, sizeof(model->name), 0, name);
+    return recall_fingerprint(model, out) &&
+           model_router_find(router, MODEL_EMBEDDER, name, model, NULL) == SHOAL_OK &&
+           !served_model_has_file(model);
+}
+
 static enum shoal_err warn_of_stand_in(struct call *call, const char *obstacle)
 {
     log_warn("a new collection gets the fast embedder, since the large one is lacking",
@@ -39,8 +48,9 @@ static enum shoal_err warn_of_stand_in(struct call *call, const char *obstacle)
                      obstacle);
 }
 
-/* A worker may still be fetching or unable to load its embedder. That has never kept a collection
- * from being made, so such a one goes without a fingerprint, unless that is known. */
+/* An embedder whose fingerprint is known is not downloaded for this, and any other is. One that
+ * cannot be fetched or loaded keeps no collection from being made, which then has no fingerprint.
+ */
 static enum shoal_err find_embedder(struct call *call, struct json_value body, struct slice name,
                                     struct served_model *model, struct embedder_fingerprint *out)
 {
@@ -68,11 +78,15 @@ static enum shoal_err find_embedder(struct call *call, struct json_value body, s
     const uint64_t left_ns = now_ns < call->ctx.deadline_ns ? call->ctx.deadline_ns - now_ns : 0;
     const struct model_wait wait = { now_ns + left_ns / 2, call->ctx.flow };
     struct embedder_choice choice;
-    TRY(document_embedder_choose(router, name, wait, &choice, &call->why));
+    TRY(document_embedder_choose(router, name, &choice, &call->why));
     TRY(choice.obstacle != NULL ? warn_of_stand_in(call, choice.obstacle) : SHOAL_OK);
+    if (choice.name.len > 0 && is_known_and_missing(router, choice.name, model, out)) {
+        return SHOAL_OK;
+    }
     const enum shoal_err rc = model_router_fingerprint(router, choice.name, wait, model, out,
                                                        &call->why);
-    if (rc == SHOAL_OK || model->name[0] == '\0' || model->provider[0] != '\0') {
+    if (rc == SHOAL_OK || model->name[0] == '\0' || model->provider[0] != '\0' ||
+        err_has_cause(&call->why, ERR_CAUSE_MODEL_COMING)) {
         return rc;
     }
     if (!recall_fingerprint(model, out)) {

@@ -3,6 +3,7 @@
 #include "base/scope.h"
 #include "base/typo.h"
 #include "models/routing/model_alias.h"
+#include "models/routing/model_arrival.h"
 #include "models/routing/model_check.h"
 #include "models/routing/model_price.h"
 #include "rag/service/inference/exam.h"
@@ -263,6 +264,12 @@ static enum shoal_err find_checked(struct call *call, struct served_model *model
     const enum shoal_err rc = model_router_find(models_router(call), MODEL_GENERATOR,
                                                 is_default ? SLICE_LIT("") : given, model,
                                                 &call->why);
+    if (rc == SHOAL_OK && model->is_awaited) { /* A check is of its weights. */
+        const struct served_model missing = *model;
+        TRY(model_arrival_await(models_router(call), &call->ctx, missing.name, &call->why));
+        TRY(model_router_find(models_router(call), MODEL_GENERATOR, slice_from_str(missing.name),
+                              model, &call->why));
+    }
     if (rc == SHOAL_OK) {
         model_check_name(model, name);
         return SHOAL_OK;

@@ -244,6 +244,14 @@ static enum shoal_err work(struct call *base)
     return call->events_cut ? tell_cut(call) : rc;
 }
 
+/* libshoal, the only client of NNG, repeats a refused request, and shows the download meanwhile. */
+static bool waits_for_downloads(const struct rest_call *call)
+{
+    struct slice preference;
+    return call->res != NULL && !(http_request_field(call->req, "Prefer", &preference) &&
+                                  slice_is(preference, "wait=0"));
+}
+
 enum shoal_err rest_run(struct rest_call *call)
 {
     static const struct call_front front = { .emit = emit, .is_abandoned = is_abandoned };
@@ -252,6 +260,9 @@ enum shoal_err rest_run(struct rest_call *call)
     base->request_bytes =
         (call->req->message != NULL ? call->req->message->bytes : call->req->body).len;
     base->wants_events = call->stream != NULL;
+    if (!waits_for_downloads(call)) {
+        base->ctx.download_deadline_ns = 0;
+    }
     rest_take_write_id(call);
     const struct operation *op = base->operation;
     const unsigned others = route_reads_query(op, op->handler) ? REST_ARGS_OTHERS : 0;
