@@ -7,7 +7,7 @@
 #include "rag/front/openai/vector_stores.h"
 #include "rag/front/routes.h"
 #include "server/service/request.h"
-#include "shard/filter/filter.h"
+#include "shard/filter/filter_short.h"
 
 #include <math.h>
 #include <stdio.h>
@@ -15,32 +15,16 @@
 #define HITS_MAX 50
 #define STORES_MAX 8
 #define KEY_BYTES_MAX 256
-#define NESTING_MAX 32
 #define RANKER_AUTO 0
 #define RANKER_NONE 1
 
 /* --- filters ---------------------------------------------------------------------------------- */
 
-/* Without a bound it tests for equality. Numbers do so by a range, since 1.0 must equal 1. */
-static void put_comparison(struct json_writer *w, const char *path, struct slice bound,
-                           struct json_value value)
+static enum shoal_err put_comparison(struct json_reader *r, struct json_value filter,
+                                     struct slice type, struct json_writer *w)
 {
-    double number = 0;
-    if (bound.len > 0) {
-        char name[sizeof("gte")];
-        (void)slice_put(name, sizeof(name), 0, bound);
-        JSON_PUT(w, KV("key", path), KV_OBJECT("range", KV(name, value)));
-    } else if (json_f64(value, &number)) {
-        JSON_PUT(w, KV("key", path), KV_OBJECT("range", KV("gte", value), KV("lte", value)));
-    } else {
-        JSON_PUT(w, KV("key", path), KV_OBJECT("match", KV("value", value)));
-    }
-}
-
-static enum shoal_err put_comparisons(struct json_reader *r, struct json_value filter,
-                                      struct slice type, struct json_writer *w)
-{
-    char path[KEY_BYTES_MAX + sizeof("metadata.\"\"")];
+    char path[KEY_BYTES_MAX + sizeof("\"\"")];
+    char name[sizeof("$nin")];
     const struct slice key = json_string_or(filter, "key", "");
     const bool is_list = slice_is(type, "in") || slice_is(type, "nin");
     const bool is_bound = slice_is(type, "gt") || slice_is(type, "gte") || slice_is(type, "lt") ||
@@ -59,36 +43,27 @@ static enum shoal_err put_comparisons(struct json_reader *r, struct json_value f
         return err_set(r->why, SHOAL_EINVAL, "must have only a type, a key and a value that is %s",
                        is_list ? "a list" : "a string, a number or a boolean");
     }
-    (void)snprintf(path, sizeof(path), "metadata.\"%.*s\"", (int)key.len, key.data);
-    if (!is_list) {
-        put_comparison(w, path, is_bound ? type : SLICE_LIT(""), v);
-    }
-    for (struct json_iter it = json_iter(v); json_next(&it, NULL, &v);) {
-        put_comparison(w, path, SLICE_LIT(""), v);
-    }
+    (void)snprintf(path, sizeof(path), "\"%.*s\"", (int)key.len, key.data);
+    (void)snprintf(name, sizeof(name), "$%.*s", (int)type.len, type.data);
+    JSON_PUT(w, KV_OBJECT(path, KV(name, v)));
     return SHOAL_OK;
 }
 
-/* Writes one of OpenAI's filters as one of Shoal's. After an error the text is of no use. */
+/* Writes one of OpenAI's filters as a short one. After an error the text is of no use. */
 static enum shoal_err put_filter(struct json_reader *r, struct json_value v, struct json_writer *w)
 {
     const struct slice type = json_string_or(v, "type", "");
-    const bool is_any = slice_is(type, "or") || slice_is(type, "in");
-    const bool is_none = slice_is(type, "ne") || slice_is(type, "nin");
     struct json_value list;
-    json_begin_object(w);
-    json_open_array(w, is_any ? "should" : (is_none ? "must_not" : "must"));
-    if (is_any) { /* An empty list of alternatives would let everything through. */
-        JSON_PUT(w, KV_ARRAY("has_id", KV_NONE));
-    }
     if (!slice_is(type, "and") && !slice_is(type, "or")) {
-        TRY(put_comparisons(r, v, type, w));
-    } else if (json_len(v) == 2 && json_get(v, "filters", &list) && json_kind(list) == JSON_ARRAY) {
-        for (struct json_iter it = json_iter(list); json_next(&it, NULL, &v);) {
-            TRY(put_filter(r, v, w));
-        }
-    } else {
+        return put_comparison(r, v, type, w);
+    }
+    if (json_len(v) != 2 || !json_get(v, "filters", &list) || json_kind(list) != JSON_ARRAY) {
         return err_set(r->why, SHOAL_EINVAL, "must have only a type and a list of filters");
+    }
+    json_begin_object(w);
+    json_open_array(w, slice_is(type, "or") ? "$or" : "$and");
+    for (struct json_iter it = json_iter(list); json_next(&it, NULL, &v);) {
+        TRY(put_filter(r, v, w));
     }
     json_end_array(w);
     json_end_object(w);
@@ -99,14 +74,16 @@ static enum shoal_err take_filters(struct json_reader *r, struct json_value v, v
 {
     struct store_query *q = out;
     SCOPED(buf_release) struct buf text = buf_make(FILTER_BYTES_MAX);
+    SCOPED(json_free) struct json_doc *doc = NULL;
     struct json_writer w;
-    if (json_depth(v) / 2 > NESTING_MAX) {
-        return err_set(r->why, SHOAL_EINVAL, "must have at most %d levels", NESTING_MAX);
+    if (json_depth(v) / 2 > FILTER_SHORT_DEPTH_MAX) {
+        return err_set(r->why, SHOAL_EINVAL, "must have at most %d levels", FILTER_SHORT_DEPTH_MAX);
     }
     json_writer_init(&w, &text);
     TRY(put_filter(r, v, &w));
     TRY(text.failed);
-    return filter_parse_text(buf_slice(&text), r->arena, &q->filter, r->why);
+    TRY(json_parse(buf_slice(&text), &doc, r->why));
+    return request_take_filter(r, json_root(doc), &q->filter);
 }
 
 /* --- the other arguments ---------------------------------------------------------------------- */
