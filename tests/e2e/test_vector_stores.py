@@ -316,12 +316,12 @@ def test_a_citation_of_any_document_opens_as_a_file(ai, server):
 def test_a_file_that_is_not_kept_opens_as_its_text(ai, server):
     page = f"<html><body><p>{LADDER}</p></body></html>"
     files = []
-    for name, keeps in (("kept", True), ("read", False)):
+    for name, keeps in (("whole", True), ("read", False)):
         operate(server, "PUT", f"/v1/collections/{name}", {"keep_originals": keeps})
         ai.put(f"/collections/{name}/files/{name}.html", cast_to=object, content=page.encode())
         files += [ai.files.retrieve(file.id) for file in ai.vector_stores.files.list(name)]
     assert {(f.filename, f.bytes, ai.files.content(f.id).text) for f in files} == {
-        ("kept.html", len(page), page), ("read.html.txt", len(LADDER), LADDER)}
+        ("whole.html", len(page), page), ("read.html.txt", len(LADDER), LADDER)}
 
 
 def test_a_store_lists_uploads_and_other_documents_in_pages(ai, server):

@@ -10,13 +10,13 @@
 
 #define TEXT_ENDING ".txt"
 
-struct file_reading {
+struct file_opening {
     struct file_place place;
     struct retained *file;
     struct slice *content;
 };
 
-static enum shoal_err find(struct call *sub, struct file_reading *r, bool with_text,
+static enum shoal_err find(struct call *sub, struct file_opening *r, bool with_text,
                            struct document_info *out)
 {
     const struct documents_query one = { .limit = 1,
@@ -48,7 +48,7 @@ static bool has_text_ending(struct slice name)
     return name.len >= len && slice_is(slice_make(name.data + name.len - len, len), TEXT_ENDING);
 }
 
-static enum shoal_err take_text(struct call *sub, struct file_reading *r, struct slice text)
+static enum shoal_err take_text(struct call *sub, struct file_opening *r, struct slice text)
 {
     struct retained *file = r->file;
     if (text.len != file->bytes && !has_text_ending(file->document)) {
@@ -66,7 +66,7 @@ static enum shoal_err take_text(struct call *sub, struct file_reading *r, struct
 
 static enum shoal_err read_document(struct call *sub, void *arg)
 {
-    struct file_reading *r = arg;
+    struct file_opening *r = arg;
     struct document_info d = { .version = 0 };
     TRY(find(sub, r, false, &d));
     const bool is_kept = d.file.len > 0;
@@ -88,7 +88,7 @@ static enum shoal_err read_document(struct call *sub, void *arg)
 enum shoal_err document_file_get(struct call *call, struct slice id, struct retained *out,
                                  struct slice *content)
 {
-    struct file_reading r = { .file = out, .content = content };
+    struct file_opening r = { .file = out, .content = content };
     *out = (struct retained){ .id = id, .purpose = SLICE_LIT("assistants") };
     TRY(file_id_read(id, call->arena, &r.place, &call->why));
     return subcall_run_at(call, "get_file", &r.place, read_document, &r);

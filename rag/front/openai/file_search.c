@@ -178,7 +178,8 @@ static enum shoal_err abstain_without_answer(struct file_search *s, const char *
                                       .effort = may_write ? ASK_EFFORT_AUTO : ASK_EFFORT_QUICK,
                                       .text = ASK_TEXT_BARE,
                                       .limit = PASSAGES_DEFAULT,
-                                      .filter = s->query.filter };
+                                      .filter = s->query.filter,
+                                      .tuning.vector = s->query.vector };
     /* A small model that is offered functions has got no passages, though some may be there. */
     const bool is_withheld = s->is_small && s->chat->tools.len > 0;
     s->chat->abstention = slice_from_str(is_withheld ? ASK_UNSURE_TEXT : ASK_ABSTAIN_TEXT);

@@ -127,7 +127,7 @@ static const struct json_key ranking_keys[] = {
 static const struct json_type ranking_type = { .name = "RankingOptions", JSON_KEYS(ranking_keys) };
 
 /* The tool has the first QUERY_KEYS_LEN of these, and a search the last. */
-#define QUERY_KEYS_LEN 5
+#define QUERY_KEYS_LEN 6
 static const struct json_key query_keys[] = {
     { JSON_BY("type", json_take_seen), .type = JSON_ENUM("file_search"), .required = true,
       .description = "It searches vector stores." },
@@ -139,6 +139,7 @@ static const struct json_key query_keys[] = {
       .description = "How many passages are returned." },
     { JSON_BY("ranking_options", take_ranking), .type = &ranking_type,
       .description = "How passages are ranked." },
+    { GIVEN_QUERY_KEY(struct store_query, vector) },
     { NAMES_KEY("query", struct store_query, texts, 1, STORE_QUERIES_MAX), .required = true,
       .description = "What to look for: up to 8 texts." },
     { JSON_BY("rewrite_query", take_rewrite), .type = &json_bool_type,
@@ -228,6 +229,7 @@ enum shoal_err store_search(struct call *call, const struct store_query *query,
         .compares_relevance = query->compares_scores || query->threshold > 0 ||
                               query->stores.len * query->texts.len > 1,
         .tuning.weights = query->has_weights ? weights : NULL,
+        .tuning.vector = query->vector,
     };
     struct store_lookup l = { query, passages, out };
     *out = (struct store_hits){ .texts = query->texts };

@@ -20,6 +20,7 @@ struct store_query {
     bool compares_scores; /* The caller has a threshold of its own. */
     bool has_weights;
     float vector_weight, word_weight;
+    struct given_vector vector; /* All texts share it. */
 };
 
 struct store_hit {
