@@ -65,7 +65,7 @@ static enum shoal_err take_head(const struct query_records *found, const struct 
     while (r != NULL && r < found->records + found->len && point_id_compare(&r->id, id) != 0) {
         r++;
     }
-    p->metadata.len = 0;
+    p->metadata = (struct slice){ NULL, 0 };
     p->has_partial_metadata = false;
     p->has_large_metadata = r == NULL || r == found->records + found->len;
     if (p->has_large_metadata) {

@@ -96,6 +96,9 @@ def test_hits_contexts_citations_and_sources_have_metadata(rig: Rig) -> None:
     docs.set_metadata("a", metadata={"large": "x" * (64 << 10)})
     hit = docs.search(WHEN)[0]
     assert (hit.document, hit.metadata, hit.metadata_omitted) == ("a", {}, True)
+    docs.add(["The tide turns. " * 200], ids=["long"], metadatas=[{"n": 1, "large": "x" * 70_000}])
+    hits = [hit for hit in docs.search("tide") if hit.document == "long"]
+    assert len(hits) > 1 and all(hit.metadata_omitted for hit in hits)
 
 
 def test_a_model_reads_only_the_named_fields(rig: Rig) -> None:
