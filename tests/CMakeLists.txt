@@ -300,6 +300,7 @@ set_property(TEST clients_grpc_like_rest APPEND PROPERTY ENVIRONMENT SHOAL_TEST_
 shoal_client_test(grpc_clients grpc_clients requirements.txt CONFIGURATIONS clients)
 shoal_client_test(python_types python_types requirements.txt CONFIGURATIONS clients)
 shoal_client_test(js js requirements.txt CONFIGURATIONS clients)
+shoal_client_test(typescript_browser typescript_browser e2e/clients/browser.txt CONFIGURATIONS clients)
 shoal_client_test(console screens e2e/clients/browser.txt CONFIGURATIONS clients)
 # Every run signs in, asks, opens a citation and drops files in a browser.
 shoal_client_test(console_first_steps screens e2e/clients/browser.txt)

@@ -10,7 +10,8 @@ from shoal.langgraph import ShoalStore
 
 @contextlib.contextmanager
 def opened(kind, index, ttl):
-    """That store calls the fields of an index `text_fields`."""
+    """That store calls the fields of an index `text_fields`, and by default prolongs nothing."""
+    ttl = {"refresh_on_read": False, **(ttl or {})}
     with shoal.open(embedder=False) as db:
         yield kind(db, index=index and {**index, "fields": index.get("text_fields")}, ttl=ttl)
 
