@@ -279,7 +279,7 @@ static enum shoal_err send_write(const struct embedded_write *write, char **json
     return download_wait_call(write->db, write->method, write->path, buf_slice(&body), json, why);
 }
 
-/* The server makes a missing collection only if it is told the dimension. */
+/* A first write that has no passage cannot learn the dimension from one. */
 static enum shoal_err send_or_create(const struct embedded_write *write, char **json,
                                      struct errbuf *why)
 {

@@ -144,7 +144,7 @@ struct shoal_embedder {
     /* With `embed` this is any name of yours, which collections show as "caller:NAME". Without, it
      * is a name as in the HTTP API: "none" for words alone, "caller:NAME", or a server's model. */
     const char *name;
-    uint32_t dim; /* 0: not known. Before a collection is made, one word is then embedded. */
+    uint32_t dim; /* 0: The first vectors tell it. One word is embedded if none come in time. */
     /* It may be NULL. It is called once for each request with new passages or with a query, maybe
      * on a thread of the library, and no timeout runs meanwhile. If it returns false, the call ends
      * with SHOAL_E_CANCELED. */

@@ -65,6 +65,17 @@ static void keep_idle(struct parser_pool *pool, struct parser_worker worker)
     }
 }
 
+void parser_pool_pass_on(struct parser_pool *pool, const char *from, const char *to)
+{
+    SCOPED(mem_free) char *owner = mem_strdup(to);
+    struct parser_worker worker;
+    if (owner != NULL && take_idle(pool, from, &worker)) {
+        mem_free(worker.owner);
+        worker.owner = TAKE(owner);
+        keep_idle(pool, worker);
+    }
+}
+
 /* --- batches -------------------------------------------------------------------------------- */
 
 struct parser_call {

@@ -42,6 +42,10 @@ void parser_pool_init(struct parser_pool *pool);
 /* Ends the workers. No call may be under way. */
 void parser_pool_release(struct parser_pool *pool);
 
+/* Gives an idle worker of one owner, if there is any, to another. Whoever has sent texts as the
+ * first must be entitled to send some as the second. It never blocks. */
+void parser_pool_pass_on(struct parser_pool *pool, const char *from, const char *to);
+
 /* Fills in the result of each job, with the error of a text that cannot be parsed. An error is
  * returned only if it is no text's fault: SHOAL_EUNAVAILABLE (shoal-extract is missing or does not
  * run), SHOAL_ETIMEOUT, SHOAL_ENOMEM, SHOAL_EBUSY and SHOAL_EIO. */

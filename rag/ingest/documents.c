@@ -149,6 +149,28 @@ static enum shoal_err check_given(const struct collection *c,
     return SHOAL_OK;
 }
 
+static struct documents_request with_parts(struct gateway *g,
+                                           const struct documents_request *request)
+{
+    struct documents_request whole = *request;
+    whole.gateway = g;
+    whole.converters = rag_parts(g)->converters;
+    return whole;
+}
+
+enum shoal_err documents_list_passages(struct gateway *g, struct strict_request r,
+                                       const struct documents_request *request,
+                                       struct documents_stored *out)
+{
+    struct documents_batch b = batch_for(g, r, request, NULL);
+    const struct documents_request whole = with_parts(g, request);
+    TRY(documents_prepare(&whole, rag_parts(g)->parsers, b.collection, b.sources, b.ctx, &b.in,
+                          r.why));
+    TRY(documents_find_missing(&b, r.why));
+    *out = (struct documents_stored){ .missing = b.missing, .missing_len = b.missing_len };
+    return SHOAL_OK;
+}
+
 static enum shoal_err put(struct gateway *g, struct document_progress *progress,
                           struct strict_request r, const struct documents_request *request,
                           const uint8_t op_id[OP_ID_LEN], struct documents_stored *out)
@@ -162,9 +184,7 @@ static enum shoal_err put(struct gateway *g, struct document_progress *progress,
     for (size_t i = 0; i < DOCUMENTS_OTHERS_MAX && request->others[i] != NULL; i++) {
         b.sources[i + 1] = documents_reuse_source(g, request->others[i], b.ctx);
     }
-    struct documents_request titled = *request;
-    titled.gateway = g;
-    titled.converters = rag_parts(g)->converters;
+    struct documents_request titled = with_parts(g, request);
     TRY(documents_complete_updates(&b, &titled, r.why));
     TRY(documents_prepare(&titled, rag_parts(g)->parsers, b.collection, b.sources, b.ctx, &b.in,
                           r.why));

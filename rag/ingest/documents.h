@@ -62,6 +62,12 @@ SHOAL_MUST_CHECK enum shoal_err documents_put(struct gateway *g, struct document
                                               const uint8_t op_id[OP_ID_LEN],
                                               struct documents_stored *out);
 
+/* Stores nothing, and lists in out->missing all texts that lack the caller's vectors. It reads
+ * nothing of the collection, which need not exist. Errors as documents_prepare(). */
+SHOAL_MUST_CHECK enum shoal_err documents_list_passages(struct gateway *g, struct strict_request r,
+                                                        const struct documents_request *request,
+                                                        struct documents_stored *out);
+
 /* Reads a file and stores it as `shoal ingest` does, and keeps its original. The id's ending helps
  * to tell its kind. SHOAL_EVALIDATION: it cannot be read. Else the errors are those of
  * documents_put() and extract_file(). */

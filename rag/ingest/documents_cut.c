@@ -198,6 +198,17 @@ static enum shoal_err name_owner(const struct collection *c, const struct query_
     return rc;
 }
 
+enum shoal_err documents_cut_pass_on(struct parser_pool *parsers, const struct query_context *ctx,
+                                     const struct collection *from, const struct collection *to)
+{
+    const char *former = NULL;
+    const char *next = NULL;
+    TRY(name_owner(from, ctx, &former));
+    TRY(name_owner(to, ctx, &next));
+    parser_pool_pass_on(parsers, former, next);
+    return SHOAL_OK;
+}
+
 enum shoal_err documents_cut_begin(struct documents_cutter *out, const struct document_in *list,
                                    size_t len, struct errbuf *why)
 {

@@ -4,7 +4,8 @@
  * document that can be read alone, become the chunks of one. Texts and parts are parsed and chunked
  * by a worker of extract/parser/pool.h, so this process parses nothing that is foreign.
  *
- * Private to documents*.c. Threads: any; blocks while a file is read. Everything lies in the arena.
+ * Private to documents*.c, but for documents_cut_pass_on. Threads: any; blocks while a file is
+ * read. Everything lies in the arena.
  */
 #ifndef SHOAL_RAG_INGEST_DOCUMENTS_CUT_H
 #define SHOAL_RAG_INGEST_DOCUMENTS_CUT_H
@@ -37,6 +38,13 @@ SHOAL_MUST_CHECK enum shoal_err documents_cut_begin(struct documents_cutter *out
  * SHOAL_ENOMEM, and those of extract_file(). */
 SHOAL_MUST_CHECK enum shoal_err documents_cut(const struct documents_cutter *c,
                                               struct document_in *d, struct errbuf *why);
+
+/* Lets the requests to `to` use the parser worker of those to `from`, as parser_pool_pass_on()
+ * does. SHOAL_ENOMEM. */
+SHOAL_MUST_CHECK enum shoal_err documents_cut_pass_on(struct parser_pool *parsers,
+                                                      const struct query_context *ctx,
+                                                      const struct collection *from,
+                                                      const struct collection *to);
 
 /* Gives the document what the last part says of its file. SHOAL_ENOMEM. */
 SHOAL_MUST_CHECK enum shoal_err documents_keep_reading(struct document_in *d,

@@ -450,6 +450,14 @@ static enum shoal_err take_passages(struct documents_batch *b, struct errbuf *wh
     return SHOAL_OK;
 }
 
+enum shoal_err documents_find_missing(struct documents_batch *b, struct errbuf *why)
+{
+    for (struct document_in *d = b->in.list; d < b->in.list + b->in.len; d++) {
+        TRY_ALLOC(d->vectors = arena_array(b->ctx->arena, d->chunks_len, sizeof(*d->vectors)));
+    }
+    return take_passages(b, why);
+}
+
 static enum shoal_err take_given(struct documents_batch *b, struct errbuf *why)
 {
     struct wanted_chunk *wanted = NULL;

@@ -23,5 +23,8 @@ SHOAL_MUST_CHECK enum shoal_err documents_embed(struct documents_batch *b, struc
  * batch's collection alone. The errors are the same. */
 SHOAL_MUST_CHECK enum shoal_err documents_embed_missing(struct documents_batch *b,
                                                         struct errbuf *why);
+/* Fills b->missing as for a collection that has stored nothing. SHOAL_ENOMEM. */
+SHOAL_MUST_CHECK enum shoal_err documents_find_missing(struct documents_batch *b,
+                                                       struct errbuf *why);
 
 #endif

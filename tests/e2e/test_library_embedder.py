@@ -62,7 +62,7 @@ class Handle:
         self.lib.shoal_close(plain)
         self.lib.shoal_close(first)
 
-    def embed(self, _: object, job: Any) -> bool:  # noqa: ANN401
+    def embed(self, _: object, job: Any) -> bool:
         texts = [text.decode() for text in job.contents.texts[: job.contents.len]]
         self.calls.append((job.contents.is_query, texts))
         rows = self.lib.shoal_embedding_rows(job, self.dim)
@@ -71,7 +71,7 @@ class Handle:
                 rows[i * self.dim + k] = value
         return self.works
 
-    def call(self, method: str, path: str, status: int = 0, **body: object) -> Any:  # noqa: ANN401
+    def call(self, method: str, path: str, status: int = 0, **body: object) -> Any:
         """Returns the result, or the message of a failure."""
         self.calls, reply = [], ctypes.c_char_p()
         request = method.encode(), f"/v1/collections/{path}".encode(), json.dumps(body).encode()
@@ -103,13 +103,34 @@ def test_each_request_calls_the_embedder_at_most_once(server: Shoald) -> None:
     assert db.calls == []
     db.call("POST", "a/documents/update", documents=[{"id": "b", "text": "Oats are rolled."}])
     assert db.calls == [(False, ["Oats are rolled."])]
-    assert db.call("POST", "a/search?timeout=9", text="oats")["passages"][0]["score"] > 0.5
+    assert db.call("POST", "a/search?timeout=9", query="oats")["passages"][0]["score"] > 0.5
     assert db.calls == [(True, ["oats"])]
-    db.call("POST", "a/context", text="oats", weights={"vectors": 0})
+    db.call("POST", "a/context", query="oats", weights={"vectors": 0})
     assert db.calls == []
     talk = json.dumps({"messages": [{"role": "user", "content": "When do bees swarm?"}]}).encode()
     assert db.lib.shoal_ask(db.db, b"a", talk, 0, OnEvent(lambda *_: True), None, db.why) == 0
     assert db.calls == [(True, ["When do bees swarm?"])]
+
+
+@pytest.mark.parametrize("route", ["documents", "documents/mirror"])
+def test_a_first_write_embeds_only_its_passages(server: Shoald, route: str) -> None:
+    db, name = Handle(server), route.replace("/", "-")
+    texts = [f"The {word} keeps its own rule, and it holds on every day." for word in ("ox", "elk")]
+    body = {"documents": [{"id": "a", "text": "\n\n".join(texts), "ttl": 600}]}
+    more = {"create": {"chunk_words": 16}} | ({"set": "s"} if "mirror" in route else {})
+    db.works = False
+    db.call("POST", f"{name}/{route}", CANCELED, **body, **more)
+    assert not server.ok("GET", f"/collections/{name}/exists")["exists"]
+    db.works = True
+    assert db.call("POST", f"{name}/{route}", **body, **more)["chunks"] == 2
+    assert db.calls == [(False, texts)]
+    assert db.call("GET", f"{name}/embedder")["dimension"] == DIM
+
+
+def test_a_first_write_without_a_passage_embeds_one_word(server: Shoald) -> None:
+    db = Handle(server)
+    db.call("PUT", "blank/documents", documents=[{"id": "a", "text": "", "allow_empty": True}])
+    assert db.calls == [(False, ["Shoal"])] and db.call("POST", "blank/documents/count")["count"]
 
 
 def test_a_file_in_parts_is_embedded_where_it_has_changed(server: Shoald, tmp_path: Path) -> None:
@@ -117,14 +138,14 @@ def test_a_file_in_parts_is_embedded_where_it_has_changed(server: Shoald, tmp_pa
     sections = [f"Boat{i} waits. " + "Incomprehensibilities " * 140 for i in range(400)]
     (tmp_path / "long.txt").write_text("\n\n".join(sections))
     assert db.ingest("b", tmp_path) == 0, db.why.value
-    probe, *parts = (texts for _, texts in db.calls)
+    parts = [texts for _, texts in db.calls]
     passages = db.call("GET", "b/documents")["documents"][0]["chunks"]
-    assert len(probe) == 1 and len(parts) == 2 and 400 <= len(parts[0] + parts[1]) <= passages
+    assert len(parts) == 2 and 400 <= len(parts[0] + parts[1]) <= passages
     sections[-1] = sections[-1].replace("Boat", "Raft")
     (tmp_path / "long.txt").write_text("\n\n".join(sections))
     assert db.ingest("b", tmp_path) == 0
     assert len(db.calls) == 1 and all("Raft399" in text for text in db.calls[0][1])
-    assert "Raft399" in db.call("POST", "b/search", text="Raft399")["passages"][0]["text"]
+    assert "Raft399" in db.call("POST", "b/search", query="Raft399")["passages"][0]["text"]
 
 
 def test_a_wrong_embedder_stores_nothing(server: Shoald) -> None:

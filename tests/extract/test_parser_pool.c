@@ -219,6 +219,17 @@ static void test_a_worker_serves_one_owner(void **state)
     assert_int_equal(worker_of(f, "ada"), ada);
 }
 
+static void test_a_worker_that_is_passed_on_leaves_its_owner(void **state)
+{
+    struct fixture *f = *state;
+    const pid_t first = worker_of(f, "ada");
+    parser_pool_pass_on(&f->pool, "nobody", "eve");
+    parser_pool_pass_on(&f->pool, "ada", "bob");
+    assert_int_not_equal(worker_of(f, "eve"), first);
+    assert_int_not_equal(worker_of(f, "ada"), first);
+    assert_int_equal(worker_of(f, "bob"), first);
+}
+
 static void test_a_crash_or_a_lie_costs_one_text(void **state)
 {
     struct fixture *f = *state;
@@ -323,6 +334,7 @@ int main(int argc, char **argv)
         REAL(test_the_refusal_of_a_parser_is_passed_on),
         REAL(test_a_program_that_does_not_run_fails_the_call),
         OBEDIENT(test_a_worker_serves_one_owner),
+        OBEDIENT(test_a_worker_that_is_passed_on_leaves_its_owner),
         OBEDIENT(test_a_crash_or_a_lie_costs_one_text),
         OBEDIENT(test_a_worker_that_died_while_idle_costs_nothing),
         OBEDIENT(test_a_worker_that_hangs_is_ended_at_the_deadline),

@@ -13,12 +13,15 @@
 #include "base/scope.h"
 #include "rag/front/routes.h"
 #include "rag/front/v1/create_documents.h"
+#include "rag/front/v1/first_listing.h"
 #include "rag/given_vectors.h"
 #include "rag/ingest/documents.h"
 #include "server/background/unfinished_copy.h"
 #include "server/catalog/refusals.h"
 #include "server/front/http/call.h"
 #include "server/service/request.h"
+
+extern const struct handler put_documents_handler, mirror_documents_handler;
 
 /* The request's own time may be up by then. */
 #define TAKE_BACK_NS (20 * NS_PER_S)
@@ -29,13 +32,14 @@ struct first_write {
     route_fn *write;
     struct json_value body; /* an empty object if the request has none of JSON */
     struct collection_settings settings;
+    bool lacks_dim; /* Nothing tells that of the caller's embedder, so no collection can be made. */
     uint64_t first_shard;
 };
 
 /* --- settings --------------------------------------------------------------------------------- */
 
 /* Gives `create`, and what the write itself tells of the embedder and the shards. */
-static enum shoal_err compose_settings(const struct first_write *f, struct json_value *out)
+static enum shoal_err compose_settings(struct first_write *f, struct json_value *out)
 {
     SCOPED(buf_release) struct buf text = buf_make(f->call->arena->max);
     struct json_writer w;
@@ -54,10 +58,7 @@ static enum shoal_err compose_settings(const struct first_write *f, struct json_
     const bool names_embedder = json_get_string(create, "embedder", &embedder);
     const bool lacks_dim = embedder_kind_of(embedder) == EMBEDDER_OF_CALLER &&
                            !json_given(create, "dimensions", &v);
-    if (lacks_dim && dim == 0) { /* Clients then ask their embedder, and repeat the write. */
-        const enum shoal_err rc = refuse_no_collection(&f->call->why, f->call->names[0]);
-        return err_prefix(&f->call->why, rc, "the first write needs `dimensions` or a vector");
-    }
+    f->lacks_dim = lacks_dim && dim == 0;
     json_writer_init(&w, &text);
     json_begin_object(&w);
     for (struct json_iter it = json_iter(create); json_next(&it, &key, &v);) {
@@ -68,7 +69,7 @@ static enum shoal_err compose_settings(const struct first_write *f, struct json_
     }
     JSON_ADD(
         &w, KV_IF(!names_embedder && embedder.len > 0, KV("embedder", embedder)),
-        KV_IF(lacks_dim, KV("dimensions", dim)),
+        KV_IF(lacks_dim, KV("dimensions", f->lacks_dim ? 1U : dim)),
         KV_IF(json_given(f->body, "shard_key", &v) && !json_given(create, "sharding_method", &v),
               KV("sharding_method", "custom")));
     json_end_object(&w);
@@ -117,6 +118,7 @@ static enum shoal_err fill(const struct first_write *f)
     TRY(add_shard_key(f));
     TRY(caller_collection(call->caller, call->gateway, call->names[0], &call->collection,
                           &call->why));
+    TRY(first_listing_pass_on(call, &f->settings));
     return f->write(f->rest);
 }
 
@@ -163,6 +165,21 @@ static enum shoal_err create_and_write(struct first_write *f, bool *is_first)
 
 /* --- the routes ------------------------------------------------------------------------------- */
 
+/* Clients then ask their embedder, and repeat the write. */
+static enum shoal_err ask_for_dim(const struct first_write *f)
+{
+    struct call *call = f->call;
+    const struct handler *h = call->operation->handler;
+    const bool has_list = h == &put_documents_handler || h == &mirror_documents_handler;
+    bool is_answered = false;
+    if (has_list && json_is_true(f->body, "list_missing")) {
+        TRY(first_listing_answer(f->rest, f->body, &f->settings, &is_answered));
+    }
+    return is_answered ? SHOAL_OK
+                       : err_prefix(&call->why, refuse_no_collection(&call->why, call->names[0]),
+                                    "the first write needs `dimensions` or a vector");
+}
+
 static enum shoal_err write_or_create(struct first_write *f)
 {
     struct call *call = f->call;
@@ -176,6 +193,9 @@ static enum shoal_err write_or_create(struct first_write *f)
             break;
         }
         TRY(plan(f));
+        if (f->lacks_dim) {
+            return ask_for_dim(f);
+        }
         TRY(create_and_write(f, &is_first));
         if (is_first) {
             return SHOAL_OK;

@@ -13,8 +13,8 @@ struct mirror_request {
 };
 
 struct mirror_reply {
+    struct documents_stored stored; /* A first listing expects it first, as it does `put`. */
     uint64_t added, replaced, unchanged, deleted;
-    struct documents_stored stored;
 };
 
 static const struct json_key request_keys[] = {
