@@ -14,7 +14,8 @@
 static enum shoal_err make_room(struct json_reader *r, size_t len, float **values, uint32_t *dim)
 {
     if (len < 1 || len > VECTOR_DIM_MAX) {
-        return err_refuse(r->why, "must have 1 to %d numbers", VECTOR_DIM_MAX);
+        (void)err_refuse(r->why, "a vector must have 1 to %d numbers", VECTOR_DIM_MAX);
+        return SHOAL_EINVAL;
     }
     *dim = (uint32_t)len;
     *values = arena_array(r->arena, len, sizeof(**values));
@@ -44,7 +45,7 @@ static enum shoal_err read_base64(struct json_reader *r, struct slice text, floa
     struct slice bytes;
     TRY(base64_decode(text, &scratch, &bytes, r->why));
     if (bytes.len % sizeof(float) != 0) {
-        return err_refuse(r->why, "must have 4 bytes for each number");
+        return err_refuse(r->why, "a vector in base64 must have 4 bytes for each number");
     }
     TRY(make_room(r, bytes.len / sizeof(float), values, dim));
     memcpy(*values, bytes.data, bytes.len);
@@ -66,10 +67,10 @@ static enum shoal_err read_vector(struct json_reader *r, const struct json_key *
         squares += (double)values[i] * (double)values[i];
     }
     if (!isfinite(squares)) {
-        return err_refuse(r->why, "must have finite numbers, and no NaN");
+        return err_refuse(r->why, "a vector must have finite numbers, and no NaN");
     }
     if (squares == 0) {
-        return err_refuse(r->why, "must not be all zeros, which have no direction");
+        return err_refuse(r->why, "a vector must not be all zeros, since it then has no direction");
     }
     const double length = sqrt(squares);
     for (uint32_t i = 0; i < dim; i++) {

@@ -494,6 +494,22 @@ static enum shoal_err embed_question(struct gateway *g, struct hybrid_search *s,
     return out->backlog.problem.data == NULL ? SHOAL_ENOMEM : SHOAL_OK;
 }
 
+/* A collection that Qdrant's route has made lacks the word indexes. */
+static enum shoal_err index_and_search_words(struct gateway *g, struct hybrid_search s,
+                                             struct query_answer *out, struct errbuf *why)
+{
+    const enum shoal_err rc = search_words(&s, out, why);
+    if (rc != SHOAL_EINVAL) {
+        return rc;
+    }
+    struct query_context after = *s.ctx;
+    after.latest = true;
+    s.ctx = &after;
+    err_clear(why);
+    TRY(word_index_add(g, slice_from_str(s.collection->name), s.ctx, why));
+    return search_words(&s, out, why);
+}
+
 /* Searches a collection for which the server has no model. It has no backlog either. */
 static enum shoal_err search_given(struct gateway *g, struct hybrid_search *s,
                                    struct query_answer *scored, struct query_answer *worded,
@@ -503,7 +519,7 @@ static enum shoal_err search_given(struct gateway *g, struct hybrid_search *s,
     out->truncated = false;
     s->vector.vector = s->query->tuning.vector.values;
     if (s->vector.vector == NULL) {
-        return search_words(s, worded, why);
+        return index_and_search_words(g, *s, worded, why);
     }
     TRY(search(g, s, scored, why));
     return query_vector_baseline(s->collection, s->ctx, s->space, s->vector.vector, &s->baseline,

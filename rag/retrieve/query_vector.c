@@ -25,8 +25,8 @@ enum shoal_err query_vector_check(const struct collection *c, const struct passa
         return SHOAL_OK;
     }
     (void)err_set(why, SHOAL_EINVAL,
-                  "the collection's embedder is %s, so a query needs its `vector`, which search, "
-                  "context and ask take; \"weights\": {\"vectors\": 0} searches by words alone",
+                  "the collection's embedder is %s, so a query needs its `vector`; with "
+                  "\"weights\": {\"vectors\": 0} a search goes by words alone",
                   c->embedder);
     return err_because(why, ERR_CAUSE_VECTOR_MISSING, SHOAL_EINVAL);
 }

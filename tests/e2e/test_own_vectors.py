@@ -44,7 +44,7 @@ class Docs:
         self.headers: dict[str, str] = {}
         self.ok("PUT", "", chunk_words=16, **settings)
 
-    def ok(self, method: str, path: str, **body: object) -> Any:  # noqa: ANN401
+    def ok(self, method: str, path: str, **body: object) -> Any:
         return self.server.ok(method, self.path + path, body or None, headers=self.headers)
 
     def refusal(self, method: str, path: str, **body: object) -> tuple[str, str]:
@@ -56,13 +56,13 @@ class Docs:
     def given(self, text: str) -> Json:
         return {"vector": embed(text)} if self.is_own else {}
 
-    def fill(self) -> "Docs":
+    def fill(self) -> Docs:
         documents = [{"id": i, "text": text, **self.given(text)} for i, text in TEXTS.items()]
         self.ok("PUT", "/documents", documents=documents)
         return self
 
     def search(self, text: str, **more: object) -> list[Json]:
-        return list(self.ok("POST", "/search", text=text, **(self.given(text) | more))["passages"])
+        return list(self.ok("POST", "/search", query=text, **(self.given(text) | more))["passages"])
 
     def write(self, method: str, path: str, **body: object) -> list[str]:
         """Writes as a client with an embedder does, and returns the texts that it has embedded."""
@@ -121,10 +121,10 @@ def test_only_a_request_for_reranking_asks_a_model(either: Docs, provider: Provi
     found = either.search(question, highlight=True, recency={"half_life": 3600})
     assert found[0]["document"] == "harbour" and found[0]["relevance"] > 0.5
     assert all(p["relevance"] < 0.25 for p in found[1:] + either.search("rye of Mars and Venus"))
-    context = either.ok("POST", "/context", text=question, max_tokens=40, **either.given(question))
+    context = either.ok("POST", "/context", query=question, max_tokens=40, **either.given(question))
     assert "opens at six" in context["text"] and not context["reranked"]
     assert model_calls(provider) == before
-    assert either.ok("POST", "/search", text="bees", rerank=True, **either.given("x"))["reranked"]
+    assert either.ok("POST", "/search", query="bees", rerank=True, **either.given("x"))["reranked"]
     assert model_calls(provider) > before
 
 
@@ -174,6 +174,21 @@ def test_the_embedder_outlasts_sleep_backups_and_exports(either: Docs, tmp_path:
     server.ok("DELETE", f"/collections/{name}")
     shoal(server, "import", name, tmp_path / "x.jsonl")
     assert state() == before
+
+
+def test_other_ways_make_such_collections(either: Docs) -> None:
+    server, source = either.server, either.name
+    config = server.ok("GET", f"/collections/{source}")["config"]
+    name, vectors = config["embedder"], config["params"]["vectors"]
+    server.ok("PUT", f"/v1/collections/{source}-copy", {"init_from": {"collection": source}})
+    server.ok("PUT", f"/collections/{source}-qdrant", {"embedder": name, "vectors": vectors})
+    dim = ["--dim", DIM] if either.is_own else []
+    shoal(server, "collection", "create", f"{source}-cli", "--embedder", name, *dim)
+    for way in "copy", "qdrant", "cli":
+        either.path = f"/v1/collections/{source}-{way}"
+        found = (either if way == "copy" else either.fill()).search("rye bread")
+        assert found[0]["document"] == "bread", way
+        assert either.ok("GET", "/embedder")["embedder"] == name
 
 
 def test_a_change_of_the_embedder_is_refused(either: Docs) -> None:
@@ -251,18 +266,30 @@ def test_a_missing_vector_is_refused(own: Docs) -> None:
         ("POST", "/documents/update", {"documents": [{"id": "bees", "text": "It is new."}]}),
         ("POST", "/documents/mirror", {"set": "s", "documents": new}),
         ("PUT", "/sources/s", {"address": str(own.server.data.with_name("files"))}),
-        ("POST", "/search", {"text": "bees"}),
-        ("POST", "/context", {"text": "bees"}),
+        ("POST", "/search", {"query": "bees"}),
+        ("POST", "/context", {"query": "bees"}),
         ("POST", "/ask", {"question": "bees"}),
     ]
     for method, path, body in requests:
         cause, said = own.refusal(method, path, **body)
         assert cause == "vector_missing" and "caller:mine" in said, path
-    chat = {"model": own.name, "messages": [{"role": "user", "content": "When do bees swarm?"}]}
-    assert own.server.call("POST", "/v1/chat/completions", chat)[0] == 400
     assert own.texts() == TEXTS
-    found = own.ok("POST", "/search", text="bees", weights={"vectors": 0})["passages"]
+    found = own.ok("POST", "/search", query="bees", weights={"vectors": 0})["passages"]
     assert [p["document"] for p in found] == ["bees"]
+
+
+def test_the_other_apis_take_a_vector(own: Docs) -> None:
+    question = "When do bees swarm?"
+    chat = {"model": own.fill().name, "messages": [{"role": "user", "content": question}]}
+    for path, body in (
+        ("/v1/chat/completions", chat),
+        ("/api/chat", chat | {"stream": False}),
+        ("/v1/responses", {"model": own.name, "input": question}),
+        (f"/v1/vector_stores/{own.name}/search", {"query": "xyzzy", "max_num_results": 1}),
+    ):
+        status, answer = own.server.call("POST", path, body)
+        assert status == 400 and "needs its `vector`" in str(answer), path
+        assert "in May" in str(own.server.ok("POST", path, body | own.given(question))), path
 
 
 NAN = base64.b64encode(struct.pack(f"<{DIM}f", *[float("nan")] * DIM)).decode()
@@ -287,7 +314,7 @@ def test_a_wrong_vector_is_refused(own: Docs, wrong: Json, cause: str, told: lis
     for found, said in (
         own.refusal("PUT", "/documents", documents=documents, vectors=passages, embedder=name),
         own.refusal("PUT", "/documents", documents=[{"id": "a", **passages[0]}], embedder=name),
-        own.refusal("POST", "/search", text="bees", vector=vector, embedder=name),
+        own.refusal("POST", "/search", query="bees", vector=vector, embedder=name),
     ):
         assert found == cause and all(words in said for words in told), said
     assert own.texts() == {}
@@ -298,7 +325,7 @@ def test_other_collections_take_no_vector(server: Shoald, settings: Json) -> Non
     docs, vector = Docs(server, settings), embed("bees")
     documents = [{"id": "a", "text": "Bees.", "vector": vector}]
     assert docs.refusal("PUT", "/documents", documents=documents)[0] == "embedder_mismatch"
-    assert docs.refusal("POST", "/search", text="bees", vector=vector)[0] == "embedder_mismatch"
+    assert docs.refusal("POST", "/search", query="bees", vector=vector)[0] == "embedder_mismatch"
 
 
 @pytest.mark.parametrize(

@@ -1,19 +1,30 @@
 /* shoal collection ... */
+#include "base/point/embedder_name.h"
 #include "client/cli/core/command.h"
 #include "client/cli/core/options.h"
 #include "client/cli/core/terminal.h"
 
 #include <stdio.h>
 
-/* A collection of vectors when a dimension was given, else one of documents. */
+/* A collection of vectors when a dimension was given without the caller's embedder, else one of
+ * documents. */
 static int create(struct cli *cli)
 {
-    const uint64_t dim = config_u64(cli->options, "dim");
+    const struct slice embedder = slice_from_str(config_string(cli->options, "embedder"));
+    const uint64_t given_dim = config_u64(cli->options, "dim");
+    const bool is_of_caller = embedder_kind_of(embedder) == EMBEDDER_OF_CALLER;
+    const uint64_t dim = is_of_caller ? 0 : given_dim;
     const char *zones = config_string(cli->options, "zones");
+    if (is_of_caller &&
+        (config_is_set(cli->options, "distance") || config_is_set(cli->options, "datatype"))) {
+        (void)cli_fail("a collection of documents takes no --distance or --datatype");
+        return CLI_USAGE;
+    }
     const struct json_kv *body = JSON_KVS(
         dim == 0 ? KV_NONE
                  : KV_OBJECT("vectors", KV("size", dim), KV("distance", cli_distance(cli->options)),
                              cli_option_or_default(cli, "datatype", "datatype")),
+        KV_IF(is_of_caller, KV("dimensions", given_dim)),
         cli_option_or_default(cli, "shard_number", "shards"),
         cli_option(cli, "local_only", "local-only"),
         KV_IF(zones != NULL, KV_BY("zones", cli_put_zones, zones)),

@@ -218,7 +218,8 @@ const struct config_option cli_options[] = {
       .help = "collection create --dim, import: how vectors are stored: float32, float16 (half the "
               "space) or uint8 (a quarter, for integers from 0 to 255)." },
     { OPTION("embedder", CONFIG_STRING, "MODEL", NULL),
-      .help = "collection create: the model that embeds its documents, if not the default. eval: "
+      .help = "collection create: the model that embeds its documents, if not the default; or none "
+              "for words alone, or caller:NAME with --dim if you bring the vectors. eval: "
               "measures with this embedder of the collection, which may be its standby." },
     { OPTION("local-only", CONFIG_BOOL, NULL, "false"),
       .help = "collection create: none of its texts ever goes to a model provider." },

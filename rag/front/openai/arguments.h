@@ -151,6 +151,9 @@ extern const struct json_type openai_unused_type, openai_empty_type, openai_fals
 #define OPENAI_COLLECTION_KEYS                                                                     \
     { JSON_BY("filter", json_take_seen), .type = &request_filter_type,                             \
       .description = "A collection answers only from the documents that match it." },             \
+    { JSON_BY("vector", json_take_seen), .type = &given_vector_type,                               \
+      .description = "The vector of the last question, for a collection with the caller's "        \
+                     "embedder." },                                                                \
     { JSON_BY("answer_text", json_take_seen), .type = &ask_text_type,                              \
       .description = ASK_TEXT_DESCRIPTION }
 

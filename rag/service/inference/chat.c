@@ -473,6 +473,7 @@ static const char *unused_by_documents(const struct chat_request *r)
 
 static const struct json_key collection_keys[] = {
     { REQUEST_FILTER("filter", struct ask_request, filter) },
+    { GIVEN_QUERY_KEY(struct ask_request, tuning.vector) },
     { ASK_TEXT_KEY(struct ask_request, text) },
 };
 

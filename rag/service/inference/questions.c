@@ -211,7 +211,7 @@ static enum shoal_err search_passages(struct call *call, const void *request, vo
                        "rerank_depth: cannot be given if rerank is false");
     }
     TRY(choose_embedder(call, q->embedder));
-    TRY(query_vector_check(call->part, &q->tuning, &call->why));
+    TRY(q->text.len > 0 ? query_vector_check(call->part, &q->tuning, &call->why) : SHOAL_OK);
     TRY(hold_to_strict_mode(call, q->is_unlimited ? 1 : q->limit, q->filter));
     TRY(q->takes_any_field ? SHOAL_OK : known_fields_check(call, q->filter));
     TRY(known_fields_check_recency(call, &q->tuning.recency));
@@ -478,6 +478,7 @@ enum shoal_err service_ground(struct call *call, const struct ask_request *reque
         }
     }
     wanted.search.words = wanted.search.topic;
+    wanted.search.tuning.vector = request->tuning.vector;
     call->part = call_strict(call).collection;
     TRY(get_context(call, &wanted, found));
     *read = &found->context.passages;
