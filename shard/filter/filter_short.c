@@ -106,10 +106,9 @@ static bool is_keyword(struct json_value v)
 /* Unlike a match, a range takes 1.0 for 1, and a moment for itself in another time zone. */
 static enum shoal_err put_equal(struct translation *t, struct slice path, struct json_value v)
 {
-    if (json_kind(v) == JSON_ARRAY || json_kind(v) == JSON_OBJECT) {
-        return err_set(t->why, SHOAL_EPARSE,
-                       "this is no clause (must, should, must_not, min_should), and a field is "
-                       "compared with single values or by {\"$in\": [..]}");
+    if (json_depth(v) > 0) {
+        return err_set(t->why, SHOAL_EPARSE, "a single value is expected, not %s",
+                       json_kind_name(json_kind(v)));
     }
     if (json_kind(v) == JSON_NULL) {
         JSON_PUT(&t->w, KV_OBJECT("is_empty", KV("key", path)));
@@ -234,7 +233,14 @@ static enum shoal_err put_field(struct translation *t, struct slice name, struct
     SCOPED(buf_release) struct buf path = buf_make(FILTER_BYTES_MAX);
     struct json_value v;
     TRY(spell_path(t, name, &path));
-    if (!has_operator(test)) {
+    if (json_depth(test) > 0 && !has_operator(test)) { /* It is most likely a mistyped clause. */
+        return err_set(
+            t->why, SHOAL_EPARSE,
+            "unknown key \"%.*s\"; it is no clause (must, should, must_not, min_should), "
+            "and a field is compared with single values or by {\"$in\": [..]}",
+            json_quote_len(name), name.data);
+    }
+    if (json_depth(test) == 0) {
         return put_equal(t, buf_slice(&path), test);
     }
     for (struct json_iter it = json_iter(test); json_next(&it, &name, &v);) {

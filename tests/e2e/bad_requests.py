@@ -19,7 +19,7 @@ BAD_REQUESTS = [
         ({"points": [POINT], "update_mode": "insert"}, 400, "update_mode: must be upsert, insert"),
         ({"points": [POINT], "update_mode": ["upsert"]}, 400, "update_mode: must be a string"),
         ({"points": [POINT], "update_filter": []}, 400, "update_filter: "),
-        ({"points": [POINT], "update_filter": {"x": 1}}, 400, "update_filter: x: unknown key"),
+        ({"points": [POINT], "update_filter": {"x": []}}, 400, "update_filter: x: unknown key"),
         method="PUT",
     ),
     *rows(
@@ -66,6 +66,6 @@ BAD_REQUESTS = [
         ({"key": ["a"]}, 400, "key: must be a path, not array"),
         ({"key": ""}, 400, "key: "),
         ({"key": "a", "exact": "yes"}, 400, "exact: must be true or false"),
-        ({"key": "a", "filter": {"x": 1}}, 400, "filter: "),
+        ({"key": "a", "filter": {"x": []}}, 400, "filter: "),
     ),
 ]

@@ -110,9 +110,9 @@ FILTERS: list[tuple[Json, str]] = [
     ({"$and": [{"year": {"$gte": 2020}}, {"must_not": [{"has_id": []}]}], "tags": None}, "b"),
 ]
 MISTAKES: list[tuple[Json, str]] = [
-    ({"must_nt": [{"key": "author", "match": {"value": "Ann"}}]}, "must_nt: this is no clause"),
-    ({"Must": {"key": "author", "match": {"value": "Ann"}}}, "Must: this is no clause"),
-    ({"shuold": []}, "shuold: this is no clause"),
+    ({"must_nt": [{"key": "author", "match": {"value": "Ann"}}]}, 'unknown key "must_nt"'),
+    ({"Must": {"key": "author", "match": {"value": "Ann"}}}, 'unknown key "Must"'),
+    ({"shuold": []}, 'unknown key "shuold"'),
     ({"must": [], "author": "Ann"}, 'unknown key "author"'),
     ({"key": "author", "is_null": True}, "a condition stands in a clause"),
     ({"has_vector": ""}, "a condition stands in a clause"),
@@ -120,7 +120,7 @@ MISTAKES: list[tuple[Json, str]] = [
     ({"year": {"$gt": 1, "lt": 3}}, "year: lt: one of $eq"),
     ({"year": {"$gt": "soon"}}, "year: $gt: a number is expected"),
     ({"year": {"$in": 1}}, "year: $in: a list is expected"),
-    ({"year": {"$nin": [[1]]}}, "year: $nin: this is no clause"),
+    ({"year": {"$nin": [[1]]}}, "year: $nin: a single value is expected"),
     ({"$not": [{"year": 1}]}, "$not: a field is expected, or $and, $or or $nor"),
     ({"$or": {"year": 1}}, "$or: a list of filters is expected"),
     ({"$or": [None]}, "an object is expected"),
@@ -171,6 +171,8 @@ def test_a_mistake_deletes_nothing(books: Client, points: Client) -> None:
         for path in ("/documents/delete", "/documents/list"):
             refusal = books.refusal("POST", path, {"filter": misspelt})
             assert "did you mean `metadata.author`" in refusal
+    unused = {"filter": {"shuold": None}}
+    assert "$eq" in points.refusal("POST", "/points/delete?wait=true", unused, root="")
     assert books.ids() == "abc"
     assert points.ok("POST", "/points/count", {}, root="")["count"] == len(FIELDS)
 

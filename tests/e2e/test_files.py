@@ -194,7 +194,8 @@ def test_a_file_that_cannot_be_read_is_refused_with_its_reason(server: Shoald) -
         assert status == 422 and reason in answer["status"]["error"]
     assert get(server, "a.pdf")[1] == LEASE
     assert server.call("PUT", f"{API}/files/empty.txt", b"")[0] == 422
-    assert server.call("PUT", "/v1/collections/none/files/a.pdf", LEASE)[0] == 404
+    assert server.call("PUT", "/v1/collections/none/files/a.pdf", b"%PDF-1.4")[0] == 422
+    assert server.call("GET", "/v1/collections/none")[0] == 404
 
 
 def test_an_original_is_a_download_and_never_a_page(server: Shoald) -> None:

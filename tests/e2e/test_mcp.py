@@ -136,7 +136,7 @@ def test_bounds_come_from_the_table_of_operations(server):
 @pytest.mark.parametrize("arguments, told", [
     ({"text": "a"}, '"collection"'), ({"collection": "notes"}, '"text" is missing'),
     ({"collection": "nowhere", "text": "a"}, "nowhere"),
-    ({"collection": "notes", "text": "a", "limit": 1000}, "limit"),
+    ({"collection": "notes", "text": "a", "limit": 1001}, "limit"),
     ({"collection": "notes", "query": "a"}, 'unknown argument "query"')])
 def test_an_assistant_is_told_what_to_mend(server, arguments, told):
     result = call_tool(server, "search", arguments)

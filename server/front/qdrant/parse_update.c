@@ -376,11 +376,27 @@ static enum shoal_err select_points(struct json_reader *r, struct json_value v, 
     return SHOAL_OK;
 }
 
+static bool has_only_nulls(struct json_value object)
+{
+    struct json_value v;
+    for (struct json_iter it = json_iter(object); json_next(&it, NULL, &v);) {
+        if (json_kind(v) != JSON_NULL) {
+            return false;
+        }
+    }
+    return true;
+}
+
 static enum shoal_err select_filter(struct json_reader *r, struct json_value v, void *out)
 {
     struct selection *s = out;
     s->filter = true;
     TRY(request_take_point_filter(r, v, &s->op->filter));
+    /* Clients send null for the clauses that they do not use, and no point has a mistyped one. */
+    if (filter_is_short(v) && has_only_nulls(v)) {
+        return err_refuse(r->why,
+                          "filter: a write selects by a missing field with {\"$eq\": null}");
+    }
     /* Qdrant's clients select all points by a clause without a condition, so only that may. */
     struct filter_keys keys = { .known = (const char *const[]){ NULL } };
     return filter_is_short(v) && filter_always_holds(s->op->filter, &keys)
