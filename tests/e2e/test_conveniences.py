@@ -1,16 +1,20 @@
 """What the server does so that no client has to: short filters, creation by the first write, long
 lists of hits, and the routes that HTTP's habits expect. The embedder is a mock."""
 
+import subprocess
 import uuid
 from collections import Counter
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
+from itertools import cycle
+from pathlib import Path
+from threading import Event
 from typing import Any
 from urllib.parse import quote
 
 import pytest
 from provider import Provider
-from shoald import Shoald, acting, until
+from shoald import BIN, Shoald, acting, until
 
 KEY = "k" * 40
 OPERATOR = {"api-key": KEY}
@@ -159,6 +163,18 @@ def test_short_filters_select_documents_and_points_alike(books: Client, points: 
     assert books.ids(filter={"metadata.author": "Ann"}) == "a"
 
 
+def test_the_command_line_takes_a_short_filter(server: Shoald, new: Client) -> None:
+    for tenant in ("ada", "bob"):
+        listed = [{"id": f"{tenant}{n}", "text": "A book.", "metadata": {"n": n}} for n in (1, 2)]
+        new.with_key(acting(KEY, tenant=tenant)).ok("PUT", "/documents", {"documents": listed})
+    url = server.nng.replace("tcp:", "shoal:")
+    command = [BIN / "shoal", "search", new.name, "book", "--json", "--url", url]
+    options = ["--api-key", KEY, "--tenant", "ada", "--filter", '{"n": 2}']
+    done = subprocess.run([*command, *options], capture_output=True, text=True, check=False)
+    assert done.returncode == 0, done.stderr
+    assert [id for id in ("ada1", "ada2", "bob1", "bob2") if id in done.stdout] == ["ada2"]
+
+
 def test_a_mistake_deletes_nothing(books: Client, points: Client) -> None:
     for wrong, said in MISTAKES:
         for refusal in (
@@ -258,19 +274,47 @@ def test_a_refused_write_leaves_no_collection(new: Client, status: int, body: Js
     assert not new.exists()
 
 
-def test_racing_writers_lose_nothing_to_those_that_are_refused(server: Shoald) -> None:
+def test_racing_writers_lose_nothing_to_those_that_are_refused(tmp_path: Path) -> None:
     def write(to: Client, id: str) -> int:
         document = {"id": id, "text": "Words.", "if_version": 0 if id.islower() else 7}
         return int(to.call("PUT", "/documents", {"documents": [document], "embedder": "none"})[0])
 
     ids = "ABCaDbEcFdGeHf"
-    with ThreadPoolExecutor(len(ids)) as pool:
-        for _ in range(5):
-            new = Client(server)
-            statuses = list(pool.map(write, [new] * len(ids), ids))
+    with (
+        Shoald(tmp_path / "a", name="a") as a,
+        Shoald(tmp_path / "b", name="b", roles="gateway", join=a.nng) as b,
+        ThreadPoolExecutor(len(ids)) as pool,
+    ):
+        for name in ("one", "two", "three"):
+            gateways = [Client(a, name), Client(b, name)]
+            statuses = list(pool.map(write, cycle(gateways), ids))
             assert statuses == [200 if id.islower() else 409 for id in ids]
-            assert new.ids() == "abcdef"
-            new.ok("DELETE", "")
+            page = gateways[0].ok("POST", "/documents/list?consistency=majority", {})
+            assert "".join(sorted(d["id"] for d in page["documents"])) == "abcdef"
+
+
+def test_a_crash_during_the_first_write_leaves_no_collection(tmp_path: Path) -> None:
+    is_asked, may_answer = Event(), Event()
+
+    class Hanging(Provider):
+        def embeddings(self, body: Json) -> Json:
+            if "harbour opens" in str(body):
+                is_asked.set()
+                may_answer.wait()
+            return super().embeddings(body)
+
+    with Hanging(["word-embed"]) as model, ThreadPoolExecutor(1) as pool:
+        args = ["--provider", f"{model.url},embedder=word-embed"]
+        with Shoald(tmp_path / "data", args=args) as crashing:
+            until(lambda: Client(crashing, "first").call("PUT", "", {})[0] == 200)
+            new = Client(crashing)
+            writing = pool.submit(new.call, "PUT", "/documents", ONE)
+            until(is_asked.is_set)
+            crashing.kill()
+            may_answer.set()
+            assert writing.exception() is not None
+            crashing.start()
+            until(lambda: not new.exists())
 
 
 def test_only_a_key_that_manages_makes_a_collection(server: Shoald, new: Client) -> None:
