@@ -228,7 +228,7 @@ class Database(Collection, Rollouts, TenantErasure):
     def close(self) -> None:
         """Closes the database. A program that ends without it loses nothing.
 
-        Either waits for the first download of the models, if this has begun it."""
+        A temporary database is deleted in either case."""
         self._connection.close()
 
     def __enter__(self) -> Self:

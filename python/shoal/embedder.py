@@ -58,7 +58,7 @@ class Embedder:
         object, or a method of one, has its ``name``, or else its class and its ``model_name`` or
         ``model``.
     :param query: takes one text and gives its vector, if queries are embedded in another way.
-    :param dim: the length of the vectors. Without it, one word is embedded to make a collection.
+    :param dim: the length of the vectors. Without it, ``create`` embeds one word to learn it.
     """
 
     def __init__(

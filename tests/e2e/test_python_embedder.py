@@ -113,6 +113,17 @@ def test_a_whole_test_starts_no_model_and_prints_nothing(shoal: Any, capfd: Any)
     assert capfd.readouterr() == ("", "")
 
 
+def test_only_new_texts_are_embedded_and_in_one_call(db: Any) -> None:
+    embed = Recording()
+    notes = db.collection(next(names), embedder=embed)
+    notes.add(TEXTS, ids=IDS)
+    notes.add([*TEXTS, "More ships."], ids=[*IDS, "more"])
+    notes.update("bread", metadata={"kind": "rye"})
+    notes.search("baking")
+    notes.search("bread", weights={"vectors": 0})
+    assert embed.calls == [TEXTS, ["More ships."], ["baking"]]
+
+
 def test_a_collection_refuses_another_name_or_dimension(shoal: Any, tmp_path: Path) -> None:
     with shoal.open(tmp_path, embedder=topics, local_models=False) as first:
         first.add(TEXTS, ids=IDS)
@@ -224,7 +235,7 @@ def test_what_is_no_vectors_is_refused(shoal: Any, db: Any, result: Any, complai
     assert notes.count() == 0
 
 
-@pytest.mark.parametrize("named", [True])
+@pytest.mark.parametrize("named", [False, True])
 def test_texts_and_queries_come_with_their_vectors(shoal: Any, named: bool) -> None:
     with shoal.open(embedder=shoal.Embedder(name="mine", dim=4) if named else None) as brief:
         rows = np.eye(4)
@@ -237,6 +248,14 @@ def test_texts_and_queries_come_with_their_vectors(shoal: Any, named: bool) -> N
             brief.add(TEXTS, vectors=rows)
         with pytest.raises(shoal.InvalidRequest, match="vector"):
             brief.search("anything")
+
+
+def test_a_given_vector_takes_the_place_of_the_functions(db: Any) -> None:
+    embed = Recording()
+    notes = db.collection(next(names), embedder=embed)
+    notes.add(TEXTS, ids=IDS, vectors=np.eye(3)[::-1])
+    assert notes.ask("anything", vector=[1, 0, 0], limit=1).passages[0].document == "ladder"
+    assert embed.calls == []
 
 
 def test_create_accepts_only_the_same_collection(shoal: Any, db: Any) -> None:
