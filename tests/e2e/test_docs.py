@@ -26,7 +26,8 @@ PRODUCT = ("base", "index", "wire", "limit", "shard", "query", "text", "slm", "e
 TOP = "|".join((*PRODUCT, "python", "tests", "bench", "deps", "cmake", "scripts", "docs",
                 "packaging", "examples", "typescript"))
 # A directory or a file that is named from the root; "text/html" and "tests/<room>" are neither.
-SOURCE_PATH = re.compile(rf"(?<![\w/.-])(?:{TOP})/(?:[\w-]+/)*(?:[\w-]+\.[a-z]+\b|(?![\w<*]))")
+SOURCE_PATH = re.compile(
+    rf"(?<![\w/.-])(?:{TOP})/(?:[\w-]+/)*(?:[\w-]+\.[a-z]+\b(?!\.\w)|(?![\w<*]))")
 SOURCE_NAME = re.compile(r"(?<![\w/.*<>-])\w+\.(?:c|h|cpp|py|sh)\b")
 # The examples of these pages ask no questions.
 WITHOUT_ANSWERS = ("docs/reference/collections.md", "docs/reference/filters.md",
@@ -154,7 +155,7 @@ def test_examples_of_pages_with_few(reader):
              "text-search": 3, "mcp": 1, "models": 1, "reference/cluster": 1,
              "sizing-and-tuning": 6, "troubleshooting": 1, "reference/http-api": 1,
              "openai-and-ollama": 5, "documents": 5, "sql": 1, "erasure": 1, "single-sign-on": 1,
-             "upgrade": 1, "sources": 1, "evaluation": 3}
+             "upgrade": 1, "sources": 1, "evaluation": 3, "own-models": 9}
     for page, examples in pages.items():
         for is_first in (True, False):
             assert reader.read(f"docs/{page}.md", is_first) >= examples, page
