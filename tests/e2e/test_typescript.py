@@ -1,7 +1,7 @@
 """The TypeScript client, from the tarball of `npm pack`, installed into an empty project.
 
 The programs of typescript/ and the examples of the guide are compiled strictly, and run against a
-server. Its provider is a mock, so no model runs."""
+server. Its provider is a mock, and the one model that runs is tiny."""
 
 import json
 import os
@@ -12,7 +12,8 @@ import subprocess
 import pytest
 from node_programs import PROGRAMS, ROOT, install_client, packages, run, type_check
 from provider import Provider, chunk, silence, stream
-from shoald import Shoald, scaled, until
+from shoald import BIN, Shoald, scaled, until
+from test_downloads import EMBEDDER, files, machine  # noqa: F401
 
 KEY = "the-operator"
 FENCE = re.compile(r"^```(\w*)\n(.*?)^```$", re.MULTILINE | re.DOTALL)
@@ -109,6 +110,20 @@ def test_leaving_a_stream_stops_the_model(project, server, provider):
             assert program.wait(scaled(60)) == 0 and provider.hang_ups == 2
         finally:
             program.kill()
+
+
+def test_a_write_says_once_that_it_waits_for_its_model(project, machine):  # noqa: F811
+    machine.hub.weights_given.clear()
+    machine.env["PATH"] = f"{BIN.resolve()}:{os.environ['PATH']}"
+    with machine.start(packages("typescript") / "node/bin/node",
+                       project / "tests/waits_for_model.ts", "--models", machine.home / "list",
+                       "--document-embedder", EMBEDDER, "--prefetch", "none") as program:
+        first = program.stdout.readline()
+        machine.hub.weights_given.set()
+        rest, errors = program.stdout.read(), program.stderr.read()
+    assert first.startswith("waiting: ") and EMBEDDER in first, errors
+    assert rest == "hours by its vector\n", errors
+    assert machine.asked() == {EMBEDDER}
 
 
 @pytest.mark.parametrize("page", PAGES)
