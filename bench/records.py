@@ -204,7 +204,7 @@ def measure_hits(programs: Path, passages: int) -> None:
             for limit in (64, 256, 1000):
                 begin_s = server.cpu_s()
                 for text in queries:
-                    query = {"query": text, "limit": limit, "per_document": per_document}
+                    query = {"text": text, "limit": limit, "per_document": per_document}
                     found = send(server, KEY, "POST", f"{path}/search", query | {"rerank": False})
                     assert len(found["passages"]) == limit
                 took_ms = (server.cpu_s() - begin_s) * 1000 / len(queries)

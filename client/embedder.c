@@ -195,7 +195,7 @@ static struct slice text_of_query(struct json_value body)
         }
     }
     (void)(text.len > 0 || json_get_string(body, "question", &text) ||
-           json_get_string(body, "query", &text) || json_get_string(body, "text", &text));
+           json_get_string(body, "text", &text));
     return text;
 }
 

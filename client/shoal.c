@@ -484,7 +484,7 @@ static enum shoal_err get_context(struct shoal *db, const char *collection,
                "filter");
     TRY_PREFIX(json_parse(slice_from_str(q->recency != NULL ? q->recency : "{}"), &recency, why),
                why, "recency");
-    TRY(JSON_BUILD(&body, KV("query", slice_from_str(q->text)),
+    TRY(JSON_BUILD(&body, KV("text", slice_from_str(q->text)),
                    embedder__vector_member(q->vector, q->dim),
                    KV_IF(q->recency != NULL, KV("recency", json_root(recency))),
                    KV_IF(q->max_tokens > 0, KV("max_tokens", q->max_tokens)),

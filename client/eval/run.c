@@ -121,7 +121,7 @@ static void put_request(struct json_writer *w, const void *arg)
     const struct eval_question *q = &step->run->questions->list[step->question];
     struct slice name;
     struct json_value v;
-    JSON_ADD(w, step->measure == MEASURE_ANSWERS ? eval_asking(q) : KV("query", q->key.question));
+    JSON_ADD(w, step->measure == MEASURE_ANSWERS ? eval_asking(q) : KV("text", q->key.question));
     if (step->measure == MEASURE_SEARCH) {
         JSON_ADD(w, KV("limit", step->run->cutoff), KV_INT("per_document", 1));
     }

@@ -32,7 +32,7 @@ async function byPoints(view, search) {
  * @returns {Promise<Hit[]>}
  */
 async function reranked({ collection, filter, signal }, text) {
-  const body = { query: text, filter, limit: LIMIT, rerank: true };
+  const body = { text, filter, limit: LIMIT, rerank: true };
   /** @type {{ passages: (Citation & { id: string })[] }} */
   const { passages } = await call("POST", path`/v1/collections/${collection.name}/search`, { body, signal });
   return passages.map((passage) => ({ ...passage, figure: percent(passage.relevance ?? 0) }));

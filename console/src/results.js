@@ -49,7 +49,7 @@ export function resultsTab(view, open) {
   const must = [view.filter, scopeFilter(scope)].filter(Boolean);
   /** @param {string} text */
   async function search(text) {
-    const body = { query: text, filter: must.length > 0 ? { must } : undefined, limit: LIMIT };
+    const body = { text, filter: must.length > 0 ? { must } : undefined, limit: LIMIT };
     /** @type {{ passages: Citation[] }} */
     const { passages } = await call("POST", path`/v1/collections/${collection}/search`, { body, signal });
     if (passages.length === 0) return empty("search", "Nothing was found", "Try other words or sources.");

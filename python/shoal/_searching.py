@@ -59,6 +59,7 @@ class DocumentSearch(ABC):
         recency: Recency | None = None,
         shard_key: ShardKey | None = None,
         per_document: int | None = None,
+        keep_copies: bool = False,
         partial: bool = False,
     ) -> Passages:
         """Finds passages by meaning and by words.
@@ -74,13 +75,15 @@ class DocumentSearch(ABC):
         :param recency: prefers newer passages. It is a half-life, in seconds or as a ``timedelta``,
             or a mapping with ``half_life`` and perhaps ``weight`` and ``field``.
         :param per_document: gives at most so many passages of each document.
+        :param keep_copies: passages with the same text keep their places, and do not come last.
         :param partial: goes on without shards that do not answer, instead of raising
             ``Unavailable``. The result's ``is_complete`` tells whether all did.
         """
         body = _request(
             filter, weights, rerank_depth, recency, rerank=rerank, per_document=per_document
         )
-        body.update(query=query, limit=limit, **_key(shard_key))
+        body.update(text=query, limit=limit, **_key(shard_key))
+        body.update({"keep_copies": True} if keep_copies else {})
         body.update(self._query(query, vector, weights))
         result = self._call("POST", "/search" + _arguments(partial), body)
         if result.get("truncated"):
@@ -113,7 +116,7 @@ class DocumentSearch(ABC):
         The other parameters are those of :meth:`search`.
         """
         body = _request(filter, weights, rerank_depth, recency, rerank=rerank, limit=limit)
-        body.update(query=query, max_tokens=max_tokens, **_key(shard_key), **_shown(show_metadata))
+        body.update(text=query, max_tokens=max_tokens, **_key(shard_key), **_shown(show_metadata))
         body.update(self._query(query, vector, weights))
         result = self._call("POST", "/context" + _arguments(partial), body)
         if result.get("truncated"):

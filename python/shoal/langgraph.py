@@ -155,7 +155,8 @@ class ShoalStore(BaseStore):
 
     def _text_of(self, op: PutOp) -> str:
         paths = (self.index_config.get("fields") or [WHOLE_VALUE]) if op.index is None else op.index
-        return "\n\n".join(text for path in paths or () for text in get_text_at_path(op.value, path))
+        texts = (text for path in paths or () for text in get_text_at_path(op.value, path))
+        return "\n\n".join(texts)
 
     def _search(self, records: Collection, op: SearchOp) -> list[SearchItem]:
         filter = _item_terms.filter_of(tuple(op.namespace_prefix), op.filter or {})
@@ -182,8 +183,10 @@ class ShoalStore(BaseStore):
             hits = records.search(query, filter=filter, limit=limit, per_document=1)
             return [(hit.document, hit.relevance) for hit in hits]
         by_vectors = {"words": 0, "name": 0}
-        hits = records.search(query, filter=filter, limit=limit, per_document=1, weights=by_vectors)
-        return [(hit.document, hit.score) for hit in hits]
+        hits = records.search(
+            query, filter=filter, limit=limit, per_document=1, weights=by_vectors, keep_copies=True
+        )
+        return sorted(((hit.document, hit.score) for hit in hits), key=lambda pair: -pair[1])
 
 
 @contextmanager

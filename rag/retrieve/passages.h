@@ -130,6 +130,7 @@ struct passages_tuning {
     const float *weights;  /* It has a factor for each signal's weight, or is NULL. */
     uint32_t rerank_depth; /* The reranker reads so many passages whole; up to PASSAGES_MAX. */
     bool by_words;         /* No embedder and no reranker is asked. */
+    bool keeps_copies;     /* They are ranked as any other passage (ranking.h). */
     struct passages_recency recency;
     /* The caller's (query_vector.h). All searches of an answer share it, with their own words. */
     struct given_vector vector;

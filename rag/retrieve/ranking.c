@@ -187,7 +187,9 @@ static enum shoal_err order_first(struct ranking *r, const struct passage *found
         TRY(find_precedences(r));
         qsort(r->list, r->len, sizeof(*r->list), compare_candidates);
     }
-    move_copies_back(r);
+    if (!r->query->tuning.keeps_copies) {
+        move_copies_back(r);
+    }
     return SHOAL_OK;
 }
 

@@ -334,7 +334,7 @@ MODEL_REQUESTS = {
     "PATCH /v1/collections/{c}/documents/{id}": ("/v1/collections/docs/documents/b",
                                                  {"metadata": {"n": 3}}),
     "DELETE /v1/collections/{c}/documents/{id}": ("/v1/collections/docs/documents/one", None),
-    "GET /v1/collections/{c}/search": ("/v1/collections/docs/search?query=one&limit=2", None),
+    "GET /v1/collections/{c}/search": ("/v1/collections/docs/search?text=one&limit=2", None),
     "PUT /v1/collections/{c}/documents": ("/v1/collections/docs/documents", MANY),
     "POST /v1/collections/{c}/documents/check": (
         "/v1/collections/docs/documents/check", {"documents": [{"id": "a", "hash": "h"}]}),
@@ -377,11 +377,11 @@ MODEL_REQUESTS = {
         "/v1/collections/docs/files/a.pdf/pages/1", None),
     "DELETE /v1/collections/{c}/files/{id}": ("/v1/collections/docs/files/a.pdf", None),
     "POST /v1/collections/{c}/search": (
-        "/v1/collections/docs/search", {"query": "a sentence", "limit": 2, "rerank": True,
+        "/v1/collections/docs/search", {"text": "a sentence", "limit": 2, "rerank": True,
                                         "filter": {"must": [{"key": "document",
                                                              "match": {"value": "a"}}]}}),
     "POST /v1/collections/{c}/context": (
-        "/v1/collections/docs/context", {"query": "a sentence", "max_tokens": 200, "limit": 2}),
+        "/v1/collections/docs/context", {"text": "a sentence", "max_tokens": 200, "limit": 2}),
     "POST /v1/collections/{c}/ask": (
         "/v1/collections/docs/ask?timeout=20",
         {"question": "What is under it?", "limit": 2, "max_tokens": 3, "temperature": 0.1,

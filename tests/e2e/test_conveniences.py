@@ -156,7 +156,7 @@ def points(server: Shoald) -> Client:
 def test_short_filters_select_documents_and_points_alike(books: Client, points: Client) -> None:
     for short, expected in FILTERS:
         assert books.ids(filter=short) == expected, short
-        hits = books.ok("POST", "/search", {"query": "book", "filter": short})["passages"]
+        hits = books.ok("POST", "/search", {"text": "book", "filter": short})["passages"]
         assert "".join(sorted(hit["document"] for hit in hits)) == expected, short
         found = points.ok("POST", "/points/scroll", {"filter": short}, root="")["points"]
         assert "".join(chr(p["id"]) for p in found) == expected, short
@@ -226,7 +226,7 @@ def test_the_first_write_makes_the_collection(
     new: Client, method: str, path: str, body: Json
 ) -> None:
     new.ok(method, path, body)
-    assert [hit["document"] for hit in new.ok("GET", "/search?query=harbour")["passages"]] == ["a"]
+    assert [hit["document"] for hit in new.ok("GET", "/search?text=harbour")["passages"]] == ["a"]
     assert {"chunk", "text"} <= new.ok("GET", "", root="")["payload_schema"].keys()
 
 
@@ -392,7 +392,7 @@ def test_if_missing_serves_collections_of_points_and_a_race(new: Client) -> None
 
 def test_a_missing_collection_is_told_with_those_that_the_key_may_use(server: Shoald) -> None:
     key = key_of(server, access="read", all_points=True, collections=["fir*", "none"])
-    refusal = Client(server, "firts", key).refusal("POST", "/search", {"query": "a"})
+    refusal = Client(server, "firts", key).refusal("POST", "/search", {"text": "a"})
     assert refusal.endswith("doesn't exist! The collections are: first.")
     listed = server.ok("GET", "/v1/collections", headers={"api-key": key})
     assert listed == {"collections": [{"name": "first"}]}
@@ -417,7 +417,7 @@ def many(server: Shoald) -> Client:
 
 
 def hits(of: Client, **members: Json) -> list[Json]:
-    return list(of.ok("POST", "/search", {"query": "harbour keeps rule", **members})["passages"])
+    return list(of.ok("POST", "/search", {"text": "harbour keeps rule", **members})["passages"])
 
 
 @pytest.mark.parametrize("per_document", [None, 1, 70])
@@ -435,21 +435,24 @@ def test_a_short_list_of_hits_begins_a_long_one(many: Client, per_document: int 
 
 def test_a_long_list_embeds_once_and_has_a_limit(many: Client, model: Provider) -> None:
     before = len(model.requests)
-    found = hits(many, query="rule of a new part", limit=300, highlight=True)
+    found = hits(many, text="rule of a new part", limit=300, highlight=True)
     assert sum("a new part" in str(request) for request in model.requests[before:]) == 1
     assert len(found) == 300
     assert all("excerpt" in hit for hit in found)
-    refusal = many.refusal("POST", "/search", {"query": "a", "limit": 1001})
+    refusal = many.refusal("POST", "/search", {"text": "a", "limit": 1001})
     assert refusal.startswith("422 ")
     assert "from 1 to 1000" in refusal
 
 
-def test_the_query_keeps_its_former_name(books: Client) -> None:
-    for path in ("/search", "/context"):
-        new, old = (books.ok("POST", path, {name: "book"}) for name in ("query", "text"))
-        assert new["passages"] == old["passages"] != []
-        assert "twice" in books.refusal("POST", path, {"query": "book", "text": "other"})
-    assert len(books.ok("GET", "/search?query=2020&limit=2&rerank=false")["passages"]) == 2
+def test_copies_of_a_text_come_last_unless_they_are_kept(new: Client) -> None:
+    texts = {"a": "The ferry leaves.", "b": "The ferry leaves.", "c": "A ferry is a large boat."}
+    new.ok("PUT", "/documents", {"documents": [{"id": k, "text": v} for k, v in texts.items()]})
+    for keeps, place in ((False, 1), (True, 2)):
+        assert hits(new, text="The ferry leaves.", keep_copies=keeps)[place]["document"] == "c"
+
+
+def test_a_search_may_stand_in_the_address(books: Client) -> None:
+    assert len(books.ok("GET", "/search?text=2020&limit=2&rerank=false")["passages"]) == 2
 
 
 # --- habits of HTTP ------------------------------------------------------------------------------

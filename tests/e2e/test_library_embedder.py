@@ -103,9 +103,9 @@ def test_each_request_calls_the_embedder_at_most_once(server: Shoald) -> None:
     assert db.calls == []
     db.call("POST", "a/documents/update", documents=[{"id": "b", "text": "Oats are rolled."}])
     assert db.calls == [(False, ["Oats are rolled."])]
-    assert db.call("POST", "a/search?timeout=9", query="oats")["passages"][0]["score"] > 0.5
+    assert db.call("POST", "a/search?timeout=9", text="oats")["passages"][0]["score"] > 0.5
     assert db.calls == [(True, ["oats"])]
-    db.call("POST", "a/context", query="oats", weights={"vectors": 0})
+    db.call("POST", "a/context", text="oats", weights={"vectors": 0})
     assert db.calls == []
     talk = json.dumps({"messages": [{"role": "user", "content": "When do bees swarm?"}]}).encode()
     assert db.lib.shoal_ask(db.db, b"a", talk, 0, OnEvent(lambda *_: True), None, db.why) == 0
@@ -145,7 +145,7 @@ def test_a_file_in_parts_is_embedded_where_it_has_changed(server: Shoald, tmp_pa
     (tmp_path / "long.txt").write_text("\n\n".join(sections))
     assert db.ingest("b", tmp_path) == 0
     assert len(db.calls) == 1 and all("Raft399" in text for text in db.calls[0][1])
-    assert "Raft399" in db.call("POST", "b/search", query="Raft399")["passages"][0]["text"]
+    assert "Raft399" in db.call("POST", "b/search", text="Raft399")["passages"][0]["text"]
 
 
 def test_a_wrong_embedder_stores_nothing(server: Shoald) -> None:

@@ -62,7 +62,7 @@ class Docs:
         return self
 
     def search(self, text: str, **more: object) -> list[Json]:
-        return list(self.ok("POST", "/search", query=text, **(self.given(text) | more))["passages"])
+        return list(self.ok("POST", "/search", text=text, **(self.given(text) | more))["passages"])
 
     def write(self, method: str, path: str, **body: object) -> list[str]:
         """Writes as a client with an embedder does, and returns the texts that it has embedded."""
@@ -121,10 +121,10 @@ def test_only_a_request_for_reranking_asks_a_model(either: Docs, provider: Provi
     found = either.search(question, highlight=True, recency={"half_life": 3600})
     assert found[0]["document"] == "harbour" and found[0]["relevance"] > 0.5
     assert all(p["relevance"] < 0.25 for p in found[1:] + either.search("rye of Mars and Venus"))
-    context = either.ok("POST", "/context", query=question, max_tokens=40, **either.given(question))
+    context = either.ok("POST", "/context", text=question, max_tokens=40, **either.given(question))
     assert "opens at six" in context["text"] and not context["reranked"]
     assert model_calls(provider) == before
-    assert either.ok("POST", "/search", query="bees", rerank=True, **either.given("x"))["reranked"]
+    assert either.ok("POST", "/search", text="bees", rerank=True, **either.given("x"))["reranked"]
     assert model_calls(provider) > before
 
 
@@ -266,15 +266,15 @@ def test_a_missing_vector_is_refused(own: Docs) -> None:
         ("POST", "/documents/update", {"documents": [{"id": "bees", "text": "It is new."}]}),
         ("POST", "/documents/mirror", {"set": "s", "documents": new}),
         ("PUT", "/sources/s", {"address": str(own.server.data.with_name("files"))}),
-        ("POST", "/search", {"query": "bees"}),
-        ("POST", "/context", {"query": "bees"}),
+        ("POST", "/search", {"text": "bees"}),
+        ("POST", "/context", {"text": "bees"}),
         ("POST", "/ask", {"question": "bees"}),
     ]
     for method, path, body in requests:
         cause, said = own.refusal(method, path, **body)
         assert cause == "vector_missing" and "caller:mine" in said, path
     assert own.texts() == TEXTS
-    found = own.ok("POST", "/search", query="bees", weights={"vectors": 0})["passages"]
+    found = own.ok("POST", "/search", text="bees", weights={"vectors": 0})["passages"]
     assert [p["document"] for p in found] == ["bees"]
 
 
@@ -314,7 +314,7 @@ def test_a_wrong_vector_is_refused(own: Docs, wrong: Json, cause: str, told: lis
     for found, said in (
         own.refusal("PUT", "/documents", documents=documents, vectors=passages, embedder=name),
         own.refusal("PUT", "/documents", documents=[{"id": "a", **passages[0]}], embedder=name),
-        own.refusal("POST", "/search", query="bees", vector=vector, embedder=name),
+        own.refusal("POST", "/search", text="bees", vector=vector, embedder=name),
     ):
         assert found == cause and all(words in said for words in told), said
     assert own.texts() == {}
@@ -325,7 +325,7 @@ def test_other_collections_take_no_vector(server: Shoald, settings: Json) -> Non
     docs, vector = Docs(server, settings), embed("bees")
     documents = [{"id": "a", "text": "Bees.", "vector": vector}]
     assert docs.refusal("PUT", "/documents", documents=documents)[0] == "embedder_mismatch"
-    assert docs.refusal("POST", "/search", query="bees", vector=vector)[0] == "embedder_mismatch"
+    assert docs.refusal("POST", "/search", text="bees", vector=vector)[0] == "embedder_mismatch"
 
 
 @pytest.mark.parametrize(

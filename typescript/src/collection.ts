@@ -158,14 +158,14 @@ export class Collection<M extends object = t.Metadata> {
 
   /** Returns the passages that fit a query best, by their meaning and their words. */
   async search(query: string, options: t.SearchOptions = {}): Promise<t.SearchResult<M>> {
-    const args = { ...(await this.#withVector(query, options)), query };
+    const args = { ...(await this.#withVector(query, options)), text: query };
     const { result, coverage } = await this.#connection.reply("search_passages", this.#place, args);
     return { ...result, coverage } as t.SearchResult<M>;
   }
 
   /** Returns numbered passages for a prompt, within a budget of tokens. */
   async context(query: string, options: t.ContextOptions = {}): Promise<t.Context<M>> {
-    const args = { ...(await this.#withVector(query, options)), query };
+    const args = { ...(await this.#withVector(query, options)), text: query };
     const { result, coverage } = await this.#connection.reply("get_context", this.#place, args);
     return { ...result, coverage } as t.Context<M>;
   }

@@ -129,7 +129,7 @@ export interface ListOptions
 export interface CountOptions extends CallOptions, api.CountDocumentsRequest {}
 
 /** The method's own argument and the collection's embedder fill these in. */
-type Asked = "query" | "question" | "messages" | "stream" | "embedder" | "vector";
+type Asked = "text" | "question" | "messages" | "stream" | "embedder" | "vector";
 
 export interface SearchOptions
   extends Omit<api.SearchPassagesRequest, Asked>,

@@ -225,7 +225,7 @@ static int run_search(struct cli *cli)
         return nearest_search(cli);
     }
     struct search_call call = search_call_of(cli, CLI_POST("/search{consistency}{partial}"));
-    return search(&call, JSON_KVS(KV("query", cli->words[1]), nearest_limit(cli),
+    return search(&call, JSON_KVS(KV("text", cli->words[1]), nearest_limit(cli),
                                   cli_option(cli, "rerank", "rerank"), search_tuning(cli)));
 }
 
@@ -253,7 +253,7 @@ static int run_context(struct cli *cli)
     }
     CLI_TRY(cli_refresh(cli, NULL));
     return search(&call,
-                  JSON_KVS(KV("query", cli->words[1]), cli_option(cli, "max_tokens", "max-tokens"),
+                  JSON_KVS(KV("text", cli->words[1]), cli_option(cli, "max_tokens", "max-tokens"),
                            cli_option(cli, "limit", "limit"), cli_option(cli, "rerank", "rerank"),
                            search_tuning(cli)));
 }

@@ -147,21 +147,12 @@ static enum shoal_err take_rerank(struct json_reader *r, struct json_value v, vo
     return SHOAL_OK;
 }
 
-/* Clients of 0.6 call the query `text`, also while their cluster is upgraded. A table begins with
- * these two keys, and its schema leaves out the first. */
-#define QUERY_KEYS(s, member)                                             \
-    { JSON_FIELD("text", s, member), .take = take_text },                 \
-    {                                                                     \
-        JSON_FIELD("query", s, member),                                   \
-            .take = take_text, .alias = true,                             \
-            .description = "What to look for: a question, or some words." \
-    }
-#define QUERY_TYPE(s, list)                                                                  \
-    .size = sizeof(s), .keys = (list) + 1, .keys_len = sizeof(list) / sizeof((list)[0]) - 1, \
-    .required = JSON_NAMES("query")
+#define TEXT_KEY(s, member)                           \
+    JSON_FIELD("text", s, member), .take = take_text, \
+                                   .description = "What to look for: a question, or some words."
 
 static const struct json_key search_keys[] = {
-    QUERY_KEYS(struct passages_query, text),
+    { TEXT_KEY(struct passages_query, text) },
     { JSON_FIELD("limit", struct passages_query, limit), .take = take_limit, .min = 1,
       .max = HIT_LIST_MAX, .description = "How many passages are returned; 5 by default." },
     { JSON_FIELD_OPT("per_document", struct passages_query, per_document), .min = 1,
@@ -175,6 +166,9 @@ static const struct json_key search_keys[] = {
     { RECENCY_KEY(struct passages_query, tuning.recency) },
     { EMBEDDER_KEY(struct passages_query, embedder) },
     { GIVEN_QUERY_KEY(struct passages_query, tuning.vector) },
+    { JSON_FIELD_OPT("keep_copies", struct passages_query, tuning.keeps_copies),
+      .description =
+          "Passages with the same text keep their places. By default all but one come last." },
     { JSON_FIELD_OPT("explain", struct passages_query, explains),
       .description = "Adds `signals` to each passage." },
     { HIGHLIGHT_KEY(struct passages_query, highlights) },
@@ -185,18 +179,19 @@ static enum shoal_err take_search(struct json_reader *r, struct json_value body,
 {
     return json_kind(body) == JSON_OBJECT
                ? JSON_READ_CLOSED(r, body, search_keys, out)
-               : err_set(r->why, SHOAL_EPARSE, "the body must be an object with a \"query\"");
+               : err_set(r->why, SHOAL_EPARSE, "the body must be an object with a \"text\"");
 }
 
 static const struct passages_query search_defaults = { .limit = PASSAGES_DEFAULT,
                                                        .skips_parts = true };
-static const struct json_type search_type = { QUERY_TYPE(struct passages_query, search_keys),
+static const struct json_type search_type = { JSON_OBJECT_TYPE(struct passages_query, search_keys),
+                                              .required = JSON_NAMES("text"),
                                               .defaults = &search_defaults, .take = take_search };
-/* An address has room for the keys from `query` to `rerank`. */
+/* An address has room for the keys from `text` to `rerank`. */
 static const struct json_type search_by_address_type = { .size = sizeof(struct passages_query),
-                                                         .keys = search_keys + 1,
+                                                         .keys = search_keys,
                                                          .keys_len = 4,
-                                                         .required = JSON_NAMES("query"),
+                                                         .required = JSON_NAMES("text"),
                                                          .defaults = &search_defaults,
                                                          .take = take_search };
 
@@ -243,11 +238,11 @@ const struct handler search_passages_handler = {
     .reply = &passages_type,
     .in_collection = true,
     .run = search_passages,
-    .example = "{\"query\": \"opening hours\", \"limit\": 3}",
+    .example = "{\"text\": \"opening hours\", \"limit\": 3}",
 };
 
 const struct handler get_passages_handler = {
-    .summary = "Finds passages like the POST of this path, by a query in the address.",
+    .summary = "Finds passages like the POST of this path, by a text in the address.",
     .request = &search_by_address_type,
     .reply = &passages_type,
     .in_collection = true,
@@ -263,7 +258,7 @@ struct context_request {
 };
 
 static const struct json_key context_keys[] = {
-    QUERY_KEYS(struct context_request, search.text),
+    { TEXT_KEY(struct context_request, search.text) },
     { JSON_FIELD("max_tokens", struct context_request, max_tokens), .min = 1,
       .max = CONTEXT_TOKENS_MAX, .if_empty = JSON_LEFT_OUT,
       .description = "The budget; 2,000 by default." },
@@ -289,7 +284,8 @@ static enum shoal_err take_context(struct json_reader *r, struct json_value body
 }
 
 static const struct json_type context_request_type = {
-    QUERY_TYPE(struct context_request, context_keys),
+    JSON_OBJECT_TYPE(struct context_request, context_keys),
+    .required = JSON_NAMES("text"),
     .defaults = &(const struct context_request){ .search.skips_parts = true,
                                                  .max_tokens = CONTEXT_TOKENS_DEFAULT },
     .take = take_context,
@@ -364,7 +360,7 @@ const struct handler get_context_handler = {
     .reply = &context_reply_type,
     .in_collection = true,
     .run = get_context,
-    .example = "{\"query\": \"When does the harbour open?\", \"max_tokens\": 1000}",
+    .example = "{\"text\": \"When does the harbour open?\", \"max_tokens\": 1000}",
 };
 
 /* --- a question from any front ---------------------------------------------------------------- */

@@ -105,7 +105,7 @@ void tool_fields_describe(struct json_writer *w, const struct tool_field *fields
             describe_field(w, f,
                            f->own != TOOL_OWN_NONE
                                ? schema
-                               : member_of(member_of(schema, "properties"), tool_field_member(f)));
+                               : member_of(member_of(schema, "properties"), f->name));
         }
     }
     json_end_object(w);
@@ -262,7 +262,7 @@ enum shoal_err tool_fields_take(struct json_writer *w, const struct tool_field *
     json_begin_object(w);
     for (const struct tool_field *f = fields; f->name != NULL; f++) {
         if (f->own == TOOL_OWN_NONE && is_given(arguments, f, &v)) {
-            json_key(w, tool_field_member(f));
+            json_key(w, f->name);
             const enum shoal_err rc = take_value(w, f->members, v, why);
             if (rc != SHOAL_OK) {
                 return err_at(why, rc, "%s", f->name);

@@ -16,7 +16,6 @@ enum tool_own { TOOL_OWN_NONE, TOOL_OWN_STRING, TOOL_OWN_INTEGER, TOOL_OWN_BOOLE
 /* A list of these ends with one that has no name. */
 struct tool_field {
     const char *name;                 /* The operation's schema has it, unless it is `own`. */
-    const char *member;               /* the operation's name for it; NULL: the same */
     const char *description;          /* for the assistant; may be NULL */
     const struct tool_field *members; /* NULL: the whole value is shown */
     bool is_required;                 /* even if the operation's schema does not say so */
@@ -26,11 +25,6 @@ struct tool_field {
     enum tool_own own;
     bool stands_alone; /* A result may have it in the place of the later fields. */
 };
-
-static inline const char *tool_field_member(const struct tool_field *f)
-{
-    return f->member != NULL ? f->member : f->name;
-}
 
 /* Writes the members of the schema of an object with these fields, into the object that is open.
  * `also` is a text that the operation's schema does not have, or NULL. */

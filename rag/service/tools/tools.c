@@ -23,9 +23,7 @@ static const struct tool_field no_fields[] = { { 0 } };
 
 /* --- search ----------------------------------------------------------------------------------- */
 
-#define SEARCH_TEXT                                                                \
-    .name = "text", .member = "query", .description = "A question or some words.", \
-    .is_required = true
+#define SEARCH_TEXT .name = "text", .description = "A question or some words.", .is_required = true
 #define SEARCH_GLOB \
     GLOB, .description = "Only these paths, in any folder: *.{c,h}, docs/api, !tests"
 #define SEARCH_FILTER                                                                              \
@@ -482,7 +480,7 @@ static enum shoal_err print_parameters(const struct tool *tool, struct arena *ar
         const struct tool_field *shown = strcmp(f->name, "filter") == 0 ? tool_document(tool) : f;
         struct json_value v;
         if (strcmp(f->name, tool->size.name) == 0 || f->fallback > 0 || f->preset != NULL ||
-            f->members != NULL || !json_get(schema, tool_field_member(f), &v)) {
+            f->members != NULL || !json_get(schema, f->name, &v)) {
             continue;
         }
         const struct slice type = shown == f ? json_string_or(v, "type", "string")

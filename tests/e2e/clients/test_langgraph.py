@@ -83,7 +83,8 @@ def test_a_store_without_items_is_empty_and_makes_nothing(db, name):
 
 def test_a_value_comes_back_as_it_was_put(db, name):
     store = ShoalStore(db, name)
-    value = {"z": None, "": [1, 1.5, True, {}], 'a."b': "---\nx: 1\n---\n\n<b>\0</b> ", "l": "x " * 50_000}
+    value = {"z": None, "": [1, 1.5, True, {}], 'a."b': "---\nx: 1\n---\n\n<b>\0</b> ",
+             "l": "x " * 50_000}
     assert store.batch([PutOp(ADA, "odd", value), GetOp(ADA, "odd")])[1].value == value
     assert [item.value for item in store.search(ADA, query="x")] == [value]
 

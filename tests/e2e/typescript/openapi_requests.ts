@@ -25,7 +25,7 @@ send("mirror_documents", { set: "faq", documents: [{ id: "hours", text: "We open
 send("list_documents", { order_by: "updated", descending: true });
 send("delete_documents", { documents: ["bees", { id: "note", if_version: 7 }] });
 send("search_passages", {
-  query: "bees",
+  text: "bees",
   vector: [0.1, 0.9],
   filter: { kind: "fact", year: { $gte: 2020 }, $or: [{ tag: { $in: ["a", 1] } }, { tag: null }] },
 });
@@ -72,7 +72,7 @@ send("mcp", { jsonrpc: "2.0", id: 1, method: "tools/call", params: { name: "sear
 send("put_documents", {});
 // @ts-expect-error: a document has an id.
 send("put_documents", { documents: [{ text: "Ada keeps bees." }] });
-// @ts-expect-error: a search has a query.
+// @ts-expect-error: a search has a text.
 send("search_passages", { limit: 3 });
 // @ts-expect-error: the member is misspelt.
 send("list_documents", { decending: true });
