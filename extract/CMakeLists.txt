@@ -31,7 +31,10 @@ shoal_program(shoal-extract
     ROOMS extract_kinds)
 # People call extract_file() or `shoal ingest`, not this. PDFium is not of this system: it comes along.
 set(destination "${CMAKE_INSTALL_LIBEXECDIR}/shoal")
-set_target_properties(shoal-extract PROPERTIES INSTALL_RPATH "$ORIGIN")
+# CMake's path for the build tree would end in an empty entry, which means the user's current folder.
+set_target_properties(shoal-extract PROPERTIES INSTALL_RPATH "$ORIGIN" BUILD_WITH_INSTALL_RPATH ON)
+add_custom_command(TARGET shoal-extract POST_BUILD COMMAND "${CMAKE_COMMAND}" -E create_symlink
+    "$<TARGET_FILE:Shoal::pdfium>" "$<TARGET_FILE_DIR:shoal-extract>/$<TARGET_FILE_NAME:Shoal::pdfium>")
 shoal_install(shoal-extract "${destination}")
 shoal_program(shoal-extract-text
     SOURCES main_extract_text.c

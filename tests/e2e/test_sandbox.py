@@ -97,3 +97,11 @@ def test_a_worker_outlasts_the_signals_that_stop_a_process_group(server):
 def test_a_server_without_the_program_says_so_at_its_start(tmp_path):
     with Shoald(tmp_path / "data", env={"SHOAL_EXTRACT": tmp_path / "none"}) as alone:
         assert alone.times_logged("no documents can be stored") == 1
+
+
+@pytest.mark.parametrize("program", ["shoal-extract", "shoal-extract-text", "shoal", "shoald"])
+def test_no_library_is_loaded_from_the_current_folder(tmp_path, program):
+    (tmp_path / "libc.so.6").write_text("a file of the user")
+    done = subprocess.run([BIN / program, "--version"], cwd=tmp_path, capture_output=True,
+                          stdin=subprocess.DEVNULL, check=False)
+    assert b"libc.so.6" not in done.stderr
