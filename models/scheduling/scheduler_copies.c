@@ -170,7 +170,7 @@ static bool draft_order(const struct copy_plan *p, const struct scheduler_worker
     if (w->report.is_remote || w->order.id != 0 || p->now_ns < w->rests_until_ns ||
         model->bytes > w->report.facts.memory_bytes ||
         !scheduler__check_pins(p->s, w, model->name, &is_pinned) ||
-        (is_listed ? is_resident(w, at) || !served_model_has_file(&w->report.models[at])
+        (is_listed ? is_resident(w, at) || w->report.models[at].fetch[0] != '\0'
                    : !w->report.facts.can_fetch)) {
         return false;
     }
@@ -184,7 +184,8 @@ static void give_order(struct scheduler *s, struct scheduler_worker *w,
 {
     w->order = *order;
     w->order.id = ++s->serial;
-    if (order->is_fetch) {
+    const size_t at = scheduler__find(w, scheduler__id(order->model));
+    if (at == w->report.models_len || w->report.models[at].is_on_demand) {
         w->order.victims_len = 0; /* They serve until the file is there. */
     }
 }

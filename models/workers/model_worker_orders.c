@@ -1,5 +1,6 @@
 #include "models/workers/model_worker_orders.h"
 
+#include "base/err_cause.h"
 #include "base/log.h"
 #include "models/workers/model_transfer.h"
 
@@ -8,6 +9,7 @@
 /* A model waits so long for the answers of the one that it replaces. */
 #define LOAD_WAIT_NS UINT64_C(600000000000)
 
+/* For a model on demand, the order is done once the download has begun. */
 static enum shoal_err load(const struct worker_orders *orders, struct errbuf *why)
 {
     const struct copy_order *order = &orders->order;
@@ -15,8 +17,12 @@ static enum shoal_err load(const struct worker_orders *orders, struct errbuf *wh
     for (size_t i = 0; i < order->victims_len; i++) {
         model_cache_dismiss(orders->cache, slice_from_str(order->victims[i]));
     }
-    TRY(model_cache_acquire(orders->cache, order->kind, slice_from_str(order->model),
-                            clock_mono_ns(orders->clock) + LOAD_WAIT_NS, &handle, why));
+    const enum shoal_err rc = model_cache_acquire(
+        orders->cache, order->kind, slice_from_str(order->model),
+        clock_mono_ns(orders->clock) + LOAD_WAIT_NS, &handle, why);
+    if (rc != SHOAL_OK) {
+        return err_has_cause(why, ERR_CAUSE_MODEL_COMING) ? SHOAL_OK : rc;
+    }
     model_cache_release(orders->cache, &handle);
     return SHOAL_OK;
 }

@@ -277,6 +277,24 @@ static void test_only_a_worker_with_memory_is_told_to_fetch_and_not_again_after_
     assert_int_equal(scheduler_order(f->s, 2)->id, 0);
 }
 
+static void test_demand_begins_the_download_at_a_worker_that_waits_for_it(void **state)
+{
+    struct fleet *f = *state;
+    for (size_t i = 1; i < WORKERS; i++) {
+        f->models[i][A].asleep = true;
+        f->models[i][A].bytes = 0;
+    }
+    memcpy(f->models[1][A].fetch, "failed", sizeof("failed"));
+    f->models[2][A].is_on_demand = true;
+    pass(f, 0);
+    (void)place(f, "a", "", ALL);
+    (void)place(f, "a", "", ALL);
+    pass(f, 1);
+    assert_int_equal(scheduler_order(f->s, 1)->id, 0);
+    assert_string_equal(scheduler_order(f->s, 2)->model, "a");
+    assert_false(scheduler_order(f->s, 2)->is_fetch);
+}
+
 static void test_a_pinned_model_is_loaded_and_runs_only_at_its_label(void **state)
 {
     struct fleet *f = *state;
@@ -308,6 +326,7 @@ int main(void)
         FLEET_TEST(test_a_model_with_slow_copies_gets_the_fast_worker_with_fewer_chats),
         FLEET_TEST(test_a_busy_model_keeps_a_copy_that_has_had_no_request_yet),
         FLEET_TEST(test_only_a_worker_with_memory_is_told_to_fetch_and_not_again_after_failing),
+        FLEET_TEST(test_demand_begins_the_download_at_a_worker_that_waits_for_it),
         FLEET_TEST(test_a_pinned_model_is_loaded_and_runs_only_at_its_label),
     };
     return cmocka_run_group_tests_name("scheduler", tests, NULL, NULL);
