@@ -119,7 +119,9 @@ static void note_outcome(const struct model_router *router, const struct model_c
     } else if (!call->is_lookup) {
         dependency_report(guard, works ? DEPENDENCY_WORKED : DEPENDENCY_INCONCLUSIVE, NULL);
     }
-    if ((outcome.has_failed || works) &&
+    /* A worker refuses at once after a failed download, and keeps that pause itself. */
+    const bool is_missing = rc != SHOAL_OK && err_has_cause(why, ERR_CAUSE_MODEL_MISSING);
+    if (((outcome.has_failed && !is_missing) || works) &&
         circuit_breaker_note(&router->registry->breaker,
                              circuit_of(router, &route->model, route->is_down), &outcome)) {
         log_warn("a model is paused for requests that have another to go to",

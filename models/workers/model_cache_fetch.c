@@ -202,8 +202,11 @@ static enum shoal_err pull(struct model_cache *cache, struct model_cache_slot *m
         note_failure(cache, m, err_why(&why, rc));
     }
     mutex_unlock(&cache->lock);
-    if (rc != SHOAL_OK && rc != SHOAL_ECANCELED && rc != SHOAL_EBUSY) {
+    const bool has_failed = rc != SHOAL_OK && rc != SHOAL_ECANCELED && rc != SHOAL_EBUSY;
+    if (has_failed && m->is_prefetched) {
         log_error("a model cannot be fetched", LOG_ERR(rc, &why));
+    } else if (has_failed) { /* The request is told, so a program needs no log line beside that. */
+        log_info("a model cannot be fetched", LOG_ERR(rc, &why));
     }
     return rc;
 }

@@ -4,6 +4,7 @@ wheel's, and tiny models at a mock hub stand in for the real ones."""
 import contextlib
 import ctypes
 import json
+import os
 import signal
 import subprocess
 import sys
@@ -146,9 +147,31 @@ def test_the_command_line_gets_what_a_question_needs(machine: Machine) -> None:
     assert (first["answer"], first["confidence"]) == (second["answer"], second["confidence"])
 
 
+@pytest.mark.parametrize("client", ["python", "shoal"])
+def test_a_terminal_gets_one_line_that_is_written_over(machine: Machine, client: str) -> None:
+    adds = sys.executable, "-c", "import shoal; shoal.open('data').ingest('notes', progress=print)"
+    ingests = BIN / "shoal", "--url", f"file://{machine.home}/data", "ingest", "notes", "notes"
+    screen, terminal = os.openpty()
+    machine.hub.weights_given.clear()
+    with subprocess.Popen(
+        adds if client == "python" else ingests,
+        env=machine.env | {"TERM": "xterm"},
+        cwd=machine.home,
+        stdout=subprocess.DEVNULL,
+        stderr=terminal,
+    ) as process:
+        os.close(terminal)
+        shown = b""
+        while shown.count(b"is being downloaded") < 3:
+            shown += os.read(screen, 4096)
+        machine.hub.weights_given.set()
+    os.close(screen)
+    assert process.returncode == 0 and b"\n" not in shown, shown
+
+
 def test_a_failed_download_fails_the_call_unless_it_may_be_partial(machine: Machine) -> None:
     del machine.hub.files[f"a/{READER}"], machine.hub.files[f"a/{RERANKER}"]
-    out, _ = machine.python(f"""
+    out, err = machine.python(f"""
 db = shoal.open("data")
 db.add([{HARBOUR!r}])
 for call in lambda: db.search("harbour", rerank=True), lambda: db.ask({QUESTION!r}):
@@ -163,6 +186,7 @@ print(db.ask({QUESTION!r}, partial=True).notes)
     assert search == question and search.startswith(f"model_missing {RERANKER} cannot be fetched")
     assert "shoal model install" in search and "`rerank: false` or `partial`" in search
     assert hits == "1 1" and RERANKER in notes and f"without the model {READER}" in notes
+    assert "level=" not in err
 
 
 def test_ctrl_c_ends_the_call_and_the_next_run_resumes(machine: Machine) -> None:

@@ -53,7 +53,7 @@ def check(printed, home, hub):
     print(printed)
     assert re.search(r"three replicas.*\[1\] .*docs/concepts\.md", printed, re.DOTALL)
     assert re.search(r"January 2004.*\[1\] .*Apache-2\.0", printed, re.DOTALL)
-    assert "HuggingFaceTB/SmolLM2-360M-Instruct" in fetched(home / "models-first.json")
+    assert "HuggingFaceTB/SmolLM2-360M-Instruct" not in fetched(home / "models-first.json")
     assert fetched(home / "models.json") == set(PINNED)
     assert len(hub.storage_asked) >= len(PINNED)
     assert "ninja: no work to do.\n" in (home / "again.log").read_text()
