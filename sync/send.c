@@ -218,7 +218,9 @@ static void tell_wait(struct sender *s, struct patience *patience, char told[ERR
     if (strcmp(told, text) == 0 && !is_download) {
         return;
     }
-    report_note_of(s->report, is_download ? NOTE_DOWNLOAD : NOTE_OTHER, NULL, text);
+    if (!is_download || told[0] != '\0') { /* A download may turn out to be out of reach. */
+        report_note_of(s->report, is_download ? NOTE_DOWNLOAD : NOTE_OTHER, NULL, text);
+    }
     if (told[0] == '\0' && !is_download) {
         report_note(s->report, NULL, "trying again for two minutes");
     }

@@ -151,7 +151,7 @@ static enum shoal_err download(struct model_cache *cache, struct model_cache_slo
 static const char *way_around(enum model_kind kind)
 {
     switch (kind) {
-    case MODEL_EMBEDDER: return "search by words alone with `partial`";
+    case MODEL_EMBEDDER: return "go by words alone (`partial`, or the embedder `none`)";
     case MODEL_RERANKER: return "do without it by `rerank: false` or `partial`";
     case MODEL_GENERATOR: return "ask with the effort `quick`";
     default: return "ask without it by `partial`";
