@@ -233,7 +233,8 @@ def test_a_request_waits_and_is_refused_when_half_of_its_time_is_over(machine: M
             fields: dict[str, str] = {}
             status, reply = server.call("POST", NOTES + path, body, headers=headers, fields=fields)
             assert (status, reply["status"]["cause"]) == (503, "model_downloading"), path
-            assert fields["Retry-After"] == "1" and RERANKER in reply["status"]["error"]
+            assert fields["Retry-After"] == "1"
+            assert reply["status"]["error"].startswith(f"the model {RERANKER} is being downloaded")
         assert not waiting.done()
         machine.hub.weights_given.set()
         assert waiting.result()["reranked"] and machine.asked() == {EMBEDDER, RERANKER}

@@ -1,5 +1,6 @@
 #include "server/front/http/error.h"
 
+#include "base/err_cause.h"
 #include "base/err_json.h"
 #include "base/json/json_literal.h"
 #include "base/utf8.h"
@@ -78,7 +79,9 @@ void rest_error_text(struct buf *out, enum shoal_err code, const struct errbuf *
 {
     const struct error_form *k = kind_of(code, is_json);
     const char *text = err_why(why, code);
-    if (why->about == ERR_ABOUT_REQUEST) {
+    const bool is_of_download = err_has_cause(why, ERR_CAUSE_MODEL_COMING) ||
+                                err_has_cause(why, ERR_CAUSE_MODEL_MISSING); /* and of no shard */
+    if (why->about == ERR_ABOUT_REQUEST || is_of_download) {
         (void)buf_append_str(out, text);
         return;
     }
