@@ -93,7 +93,8 @@ def check_moved(node, kept):
             return sorted(map(without_ids, answer), key=place)
         if not isinstance(answer, dict):
             return answer
-        dropped = ("chunk_ids", "id") if "payload" in answer or "text" in answer else ()
+        is_chunk = "payload" in answer or ("text" in answer and "hash" not in answer)
+        dropped = ("chunk_ids", "id") if is_chunk else ("chunk_ids",)
         return {key: without_ids(value) for key, value in answer.items() if key not in dropped}
 
     for key, method, path, body, result in [one for one in kept["answers"] if "/docs/" in one[2]]:
