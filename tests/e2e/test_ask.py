@@ -291,7 +291,7 @@ def test_the_command_line_ingests_once_and_asks(server, tmp_path):
     assert third.returncode == 0, third.stderr
     assert "1 documents stored in 1 chunks, 2 unchanged" in third.stdout
     assert "1 without text" in third.stdout
-    assert "value 100 invalid" in shoal("--limit", "100", "search", "cli", "wells").stderr
+    assert "from 1 to 1000" in shoal("--limit", "1001", "search", "cli", "wells").stderr
     asked = shoal("ask", "cli", "Who is the lighthouse keeper of Skagen?")
     assert asked.returncode == 0, asked.stderr
     assert "a.txt" in asked.stdout  # what a small model makes of it is another matter

@@ -197,6 +197,8 @@ class Query(ctypes.Structure):
         ("limit", ctypes.c_uint32),
         ("filter", ctypes.c_char_p),
         ("recency", ctypes.c_char_p),
+        ("vector", ctypes.c_void_p),
+        ("dim", ctypes.c_uint32),
     )
 
 

@@ -28,8 +28,8 @@ def run(*command: object, **variables: str) -> str:
 
 
 def refusal(data: Path, *words: str) -> str:
-    done = subprocess.run([CORE / "bin/shoal", "--url", f"file://{data}", *words],
-                          capture_output=True, text=True, check=False)
+    done = subprocess.run([CORE / "bin/shoal", *words], capture_output=True, text=True,
+                          env=os.environ | {"SHOALC_URL": f"file://{data}"}, check=False)
     assert (done.returncode, done.stdout) == (1, ""), (words, done.stderr)
     return done.stderr
 

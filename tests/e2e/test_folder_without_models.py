@@ -22,8 +22,9 @@ def program(tmp_path_factory):
     """A copy, beside which there is no directory of models."""
     folder = tmp_path_factory.mktemp("installed") / "bin"
     folder.mkdir()
-    for name in ("shoal", "shoald", "shoal-extract"):
+    for name in ("shoal", "shoald"):
         shutil.copy(BIN / name, folder)
+    (folder / "shoal-extract").symlink_to(BIN.resolve() / "shoal-extract")
     return folder / "shoal"
 
 

@@ -75,6 +75,8 @@ class Ports:
     def operate(self, operation, key):
         """Returns the outcomes of all carriers. The names do not exist, and the body is no JSON."""
         method, path = operation["method"], re.sub(r"\{\w+\}", "absent", operation["path"])
+        if operation["name"] == "put_file":  # It takes any body, and would make the collection.
+            path = path.replace("absent", "present", 1)
         body = "" if method == "GET" else "["
         status = self.server.call(method, path, body, headers={"api-key": key})[0]
         return {OUTCOMES.get(status, "admitted"),
@@ -122,6 +124,7 @@ def keyed(tmp_path_factory):
     args = ["--api-key", KEY, "--read-only-api-key", READER, "--previous-api-key", PREVIOUS]
     with (Shoald(tmp_path_factory.mktemp("gate") / "data", args=args) as server,
           contextlib.closing(Ports(server)) as ports):
+        server.ok("PUT", "/v1/collections/present", {"embedder": "none"}, headers={"api-key": KEY})
         yield ports
 
 
