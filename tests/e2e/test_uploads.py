@@ -149,7 +149,7 @@ def test_a_book_is_embedded_once_and_shows_its_progress(rig: Rig, docs: Any) -> 
 
 def test_a_text_that_outlasts_its_request_is_stored(rig: Rig, docs: Any) -> None:
     rig.model.plan("embeddings", silence)
-    hasty = rig.package.open(rig.url, api_key=KEY, timeout=scaled(2))[docs.name]
+    hasty = rig.package.open(rig.url, api_key=KEY, timeout=scaled(6))[docs.name]
     hasty.upload("The first try of this text hangs.")
     assert not rig.model.planned["/v1/embeddings"]
     assert [bool(p.vector) for p in docs.points(with_vector=True)] == [True]
@@ -167,7 +167,7 @@ def test_a_failing_embedder_ends_the_wait_and_defer_does_not_wait(rig: Rig, docs
     rig.model.plan("embeddings", *[whole(400, {"error": {"message": "it is out"}})] * 5000)
     docs.upload(FERRY.encode(), defer=True)
     assert docs._call("GET", "/backlog")["pending"] == 1
-    hasty = rig.package.open(rig.url, api_key=KEY, timeout=scaled(2))[docs.name]
+    hasty = rig.package.open(rig.url, api_key=KEY, timeout=scaled(6))[docs.name]
     with pytest.raises(rig.package.Unavailable, match="book is stored, but .* it is out"):
         hasty.upload(BOOK, id="book")
     rig.db.drop(docs.name)
