@@ -24,6 +24,11 @@ function isMany<T>(value: T | Many<T>): value is Many<T> {
   return isObject(value) && (Symbol.iterator in value || Symbol.asyncIterator in value);
 }
 
+/** A filter on the caller's type of metadata is one of the server's short filters. */
+function forServer<T extends { filter?: unknown }>(options: T) {
+  return options as Omit<T, "filter"> & { filter?: api.AnyFilter | undefined };
+}
+
 /** @typeParam M The type of the records' metadata. */
 export class Collection<M extends object = t.Metadata> {
   readonly name: string;
@@ -119,13 +124,13 @@ export class Collection<M extends object = t.Metadata> {
   }
 
   /** Returns one page of records. */
-  async documents(options: t.ListOptions = {}): Promise<t.Page<M>> {
-    const query = { ...options, offset: options.offset ?? undefined };
+  async documents(options: t.ListOptions<M> = {}): Promise<t.Page<M>> {
+    const query = { ...forServer(options), offset: options.offset ?? undefined };
     return (await this.#connection.result("list_documents", this.#place, query)) as t.Page<M>;
   }
 
   /** Yields the records of all pages. `limit` is the size of a page. */
-  async *records(options: t.ListOptions = {}): AsyncGenerator<t.RecordInfo<M>, void> {
+  async *records(options: t.ListOptions<M> = {}): AsyncGenerator<t.RecordInfo<M>, void> {
     let { offset } = options;
     do {
       const page = await this.documents({ ...options, offset });
@@ -135,14 +140,21 @@ export class Collection<M extends object = t.Metadata> {
   }
 
   /** Returns how many records there are, or how many match the filter. */
-  async count(options: t.CountOptions = {}): Promise<number> {
-    return (await this.#connection.result("count_documents", this.#place, options)).count;
+  async count(options: t.CountOptions<M> = {}): Promise<number> {
+    const args = forServer(options);
+    return (await this.#connection.result("count_documents", this.#place, args)).count;
   }
 
   /** Deletes records, and returns how many there were. */
-  async delete(selection: t.Selection, options: t.KeyOptions = {}): Promise<number> {
-    const send = async (part: api.DeleteDocumentsRequest) => {
+  async delete(selection: t.Selection<M>, options: t.KeyOptions = {}): Promise<number> {
+    if ("if_version" in options) {
+      throw invalid("if_version: belongs to the id, as in delete({ id, if_version })");
+    }
+    const send = async (part: object) => {
       const args = { ...options, ...part };
+      if ("filter" in args && (args.filter ?? null) === null) {
+        throw invalid(`filter: is ${args.filter}; to delete everything, give { all: true } alone`);
+      }
       return (await this.#connection.result("delete_documents", this.#place, args)).deleted;
     };
     if (!isObject(selection) || "id" in selection) {
@@ -157,21 +169,21 @@ export class Collection<M extends object = t.Metadata> {
   }
 
   /** Returns the passages that fit a query best, by their meaning and their words. */
-  async search(query: string, options: t.SearchOptions = {}): Promise<t.SearchResult<M>> {
+  async search(query: string, options: t.SearchOptions<M> = {}): Promise<t.SearchResult<M>> {
     const args = { ...(await this.#withVector(query, options)), text: query };
     const { result, coverage } = await this.#connection.reply("search_passages", this.#place, args);
     return { ...result, coverage } as t.SearchResult<M>;
   }
 
   /** Returns numbered passages for a prompt, within a budget of tokens. */
-  async context(query: string, options: t.ContextOptions = {}): Promise<t.Context<M>> {
+  async context(query: string, options: t.ContextOptions<M> = {}): Promise<t.Context<M>> {
     const args = { ...(await this.#withVector(query, options)), text: query };
     const { result, coverage } = await this.#connection.reply("get_context", this.#place, args);
     return { ...result, coverage } as t.Context<M>;
   }
 
   /** Answers a question from the documents, with citations. */
-  async ask(question: t.Question, options: t.AskOptions = {}): Promise<api.Answer> {
+  async ask(question: t.Question, options: t.AskOptions<M> = {}): Promise<api.Answer> {
     return this.#connection.result("ask", this.#place, await this.#asking(question, options));
   }
 
@@ -181,12 +193,12 @@ export class Collection<M extends object = t.Metadata> {
    */
   async *stream(
     question: t.Question,
-    options: t.AskOptions = {},
+    options: t.AskOptions<M> = {},
   ): AsyncGenerator<t.AnswerEvent, void> {
     yield* this.#connection.answer(this.#place, await this.#asking(question, options));
   }
 
-  async #asking(question: t.Question, options: t.AskOptions) {
+  async #asking(question: t.Question, options: t.AskOptions<M>) {
     if (typeof question === "string") {
       return { ...(await this.#withVector(question, options)), question };
     }
@@ -195,8 +207,8 @@ export class Collection<M extends object = t.Metadata> {
   }
 
   /** Adds the name of the embedder, and the vector of the text if that is this program's to make. */
-  async #withVector<T extends t.SearchOptions>(text: string | undefined, options: T) {
-    const { vector: given, ...others } = options;
+  async #withVector<T extends t.SearchOptions<M>>(text: string | undefined, options: T) {
+    const { vector: given, ...others } = forServer(options);
     const { embedder } = naming(this.#embedder);
     if (given) return { ...others, embedder, vector: Array.from(given) };
     const isNeeded = text && options.weights?.vectors !== 0;

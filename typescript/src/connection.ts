@@ -3,7 +3,7 @@
 import { type AskEvent, type AskRequest, type Envelope, type Operations, routes } from "./api.ts";
 import { errorOf, errorOfReply, invalid, ShoalError } from "./errors.ts";
 import { readEvents } from "./events.ts";
-import { isObject, parse, stringify } from "./json.ts";
+import { isObject, parse, refuseGaps, stringify } from "./json.ts";
 import { Session } from "./session.ts";
 
 export interface ConnectionOptions {
@@ -36,9 +36,12 @@ export interface ReadOptions extends CallOptions {
 
 /** Whom a backend acts for. */
 export interface Caller {
-  /** Reads and writes reach only this tenant's documents. */
-  tenant?: string | undefined;
-  /** Reads see the documents that have this user, or one of the groups, as a reader. */
+  /** Reads and writes reach only this tenant's documents. Use it for a user's own records. */
+  tenant?: string;
+  /**
+   * Reads see the documents that have no `readers`, or this user or one of the groups among them.
+   * It makes nothing private: other users read and delete what is stored without `readers`.
+   */
   user?: string | undefined;
   groups?: readonly string[] | undefined;
 }
@@ -63,6 +66,25 @@ function encode(what: string, name: unknown): string {
     throw invalid(`the ${what} is named by a text, not by ${stringify(name)}`);
   }
   return encodeURIComponent(name);
+}
+
+/** A caller who is lost by a mistake would share the documents of no tenant with all such callers. */
+function checkCaller(caller: Caller): void {
+  const form = "actingFor takes { tenant, user, groups }";
+  if (!isObject(caller)) throw invalid(`${form}, not ${stringify(caller)}`);
+  const known = ["tenant", "user", "groups"];
+  const other = Object.keys(caller).find((key) => !known.includes(key));
+  if (other !== undefined) throw invalid(`${form}, and no "${other}"`);
+  const kind = Object.getPrototypeOf(caller)?.constructor?.name ?? "Object";
+  if (kind !== "Object" && !known.some((key) => key in caller)) {
+    throw invalid(`${form}, not this ${kind}`);
+  }
+  if ("tenant" in caller && caller.tenant === undefined) {
+    throw invalid("tenant is undefined; leave it out only for the documents that have no tenant");
+  }
+  if (caller.groups !== undefined && !Array.isArray(caller.groups)) {
+    throw invalid("groups: must be an array of names");
+  }
 }
 
 function routeOf(name: Name, place: Place): Route {
@@ -110,7 +132,9 @@ export class Connection {
   }
 
   /** Shares this connection's session. */
-  actingFor({ tenant, user, groups = [] }: Caller): Connection {
+  actingFor(caller: Caller): Connection {
+    checkCaller(caller);
+    const { tenant, user, groups = [] } = caller;
     const names = [
       ...(tenant === undefined ? [] : [`tenant=${encode("tenant", tenant)}`]),
       ...(user === undefined ? [] : [`user=${encode("user", user)}`]),
@@ -177,6 +201,9 @@ export class Connection {
 
   /** Repeats the request for as long as the server is fetching a model for it. */
   async #send(route: Route, body: unknown, options: ReadOptions): Promise<Response> {
+    if (isObject(body) && "filter" in body && body.filter !== undefined) {
+      refuseGaps(body.filter, "filter");
+    }
     for (let isFirst = true; ; isFirst = false) {
       try {
         return await this.#sendOnce(route, body, options);

@@ -15,6 +15,10 @@ function revive(_key: string, value: unknown, { source = "" }: { source?: string
 }
 
 function replace(this: Record<string, unknown>, key: string, value: unknown): unknown {
+  if (!key.isWellFormed() || (typeof value === "string" && !value.isWellFormed())) {
+    const what = key.toWellFormed() || "a text";
+    throw invalid(`${what}: has a lone surrogate, as after a cut in an emoji; see toWellFormed()`);
+  }
   if (typeof value === "bigint") {
     if (value < -(2n ** 63n) || value >= 2n ** 64n) {
       throw invalid(`${key}: ${value} has more than 64 bits; give it as a string`);
@@ -35,6 +39,18 @@ function replace(this: Record<string, unknown>, key: string, value: unknown): un
 
 export function isObject(value: unknown): value is object {
   return typeof value === "object" && value !== null;
+}
+
+/** JSON leaves out `undefined` and functions, so a filter would lose that condition. */
+export function refuseGaps(value: unknown, path: string): void {
+  if (value === undefined || typeof value === "function" || typeof value === "symbol") {
+    const what = value === undefined ? "undefined" : `a ${typeof value}`;
+    throw invalid(`${path}: is ${what}; leave the condition out, or give null for a missing field`);
+  }
+  if (!isObject(value)) return;
+  for (const [key, member] of Array.isArray(value) ? value.entries() : Object.entries(value)) {
+    refuseGaps(member, `${path}.${key}`);
+  }
 }
 
 export function parse(text: string): unknown {

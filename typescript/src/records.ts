@@ -101,12 +101,25 @@ export type Question = string | Readonly<NonNullable<api.AskRequest["messages"]>
 /** An event of a streamed answer. An error is thrown instead. */
 export type AnswerEvent = Exclude<api.AskEvent, api.AskEventError>;
 
+/** A short filter on the fields of `M`. An interface lacks the index signature of `ShortFilter`. */
+type FieldFilter<M> = string extends keyof M
+  ? never
+  : { [K in keyof M]?: M[K] | api.ShortFilter[string] };
+
+/** A filter in the short or the long form. Nothing in it may be `undefined`. */
+export type Filter<M = Metadata> = api.AnyFilter | FieldFilter<M>;
+
+interface HasFilter<M> {
+  /** Only the records that match. */
+  filter?: Filter<M> | undefined;
+}
+
 /** The records to delete: those with these ids, those that match a filter, or all. */
-export type Selection =
+export type Selection<M = Metadata> =
   | string
   | Readonly<NonNullable<api.DeleteDocumentsRequest["documents"]>>
   | { id: string; if_version?: number | undefined }
-  | { filter: NonNullable<api.DeleteDocumentsRequest["filter"]> }
+  | { filter: Filter<M> }
   | { all: true };
 
 export interface KeyOptions extends CallOptions, Pick<api.PutDocumentsRequest, "shard_key"> {}
@@ -119,26 +132,36 @@ export interface MirrorOptions
   extends AddOptions,
     Pick<api.MirrorDocumentsRequest, "allow_empty"> {}
 
-export interface ListOptions
+export interface ListOptions<M = Metadata>
   extends CallOptions,
-    Omit<api.ListDocumentsRequest, "documents" | "offset"> {
+    HasFilter<M>,
+    Omit<api.ListDocumentsRequest, "documents" | "offset" | "filter"> {
   /** The `next_offset` of the previous page. */
   offset?: api.DocumentPage["next_offset"] | undefined;
 }
 
-export interface CountOptions extends CallOptions, api.CountDocumentsRequest {}
+export interface CountOptions<M = Metadata>
+  extends CallOptions,
+    HasFilter<M>,
+    Omit<api.CountDocumentsRequest, "filter"> {}
 
 /** The method's own argument and the collection's embedder fill these in. */
 type Asked = "text" | "question" | "messages" | "stream" | "embedder" | "vector";
 
-export interface SearchOptions
-  extends Omit<api.SearchPassagesRequest, Asked>,
+export interface SearchOptions<M = Metadata>
+  extends Omit<api.SearchPassagesRequest, Asked | "filter">,
+    HasFilter<M>,
     ReadOptions,
     HasVector {}
 
-export interface ContextOptions
-  extends Omit<api.GetContextRequest, Asked>,
+export interface ContextOptions<M = Metadata>
+  extends Omit<api.GetContextRequest, Asked | "filter">,
+    HasFilter<M>,
     ReadOptions,
     HasVector {}
 
-export interface AskOptions extends Omit<api.AskRequest, Asked>, ReadOptions, HasVector {}
+export interface AskOptions<M = Metadata>
+  extends Omit<api.AskRequest, Asked | "filter">,
+    HasFilter<M>,
+    ReadOptions,
+    HasVector {}

@@ -36,7 +36,10 @@ export class Shoal {
     this.#embedder = options.embedder;
   }
 
-  /** Returns a client that reads and writes as this tenant or user. It sends no request. */
+  /**
+   * Returns a client that reads and writes as this tenant or user. It sends no request. Only `tenant`
+   * keeps what it stores from other users.
+   */
   actingFor(caller: Caller): Shoal {
     const narrowed = new Shoal(this.#url, { embedder: this.#embedder });
     narrowed.#connection = this.#connection.actingFor(caller);

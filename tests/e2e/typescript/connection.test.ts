@@ -36,7 +36,12 @@ test("a backend acts for tenants and users", async () => {
   assert.equal((await narrowed.collection("shared").get("locker"))?.text, "Number 7");
   await failure(narrowed.drop("shared"), Denied);
 
-  assert.deepEqual(await idsOf(db.actingFor({ tenant: undefined }).collection("shared")), []);
+  assert.deepEqual(await idsOf(db.actingFor({}).collection("shared")), []);
+  const lost = [{ tenant: undefined }, { tenant: undefined, user: "bob" }, { tenantId: "bob" }];
+  for (const caller of [...lost, "bob", ["bob"], undefined, Promise.resolve({ tenant: "bob" })]) {
+    assert.throws(() => db.actingFor(caller as never), InvalidRequest);
+  }
+  assert.throws(() => db.actingFor({ groups: "hr" as never }), InvalidRequest);
   assert.throws(() => db.actingFor({ tenant: "" }), InvalidRequest);
   assert.throws(() => db.actingFor({ tenant: null as never }), InvalidRequest);
 });

@@ -169,3 +169,44 @@ test("a mirror makes a set equal to its records, in as many requests as it takes
   assert.deepEqual((await idsOf(help)).sort(), [...kept, "other"].sort());
   assert.equal((await help.mirror("faq", [], { allow_empty: true })).deleted, 5);
 });
+
+test("undefined does not widen a filter", async () => {
+  interface Fields {
+    kind?: string;
+    thread?: string | undefined;
+  }
+  const messages = db.collection<Fields>("threads");
+  const fields: Fields = { kind: "msg", thread: "t1" };
+  await messages.add({ id: "a", text: "One", metadata: fields });
+  assert.equal(await messages.count({ filter: fields }), 1);
+  assert.equal(await messages.count({ filter: undefined }), 1);
+  const wide = [
+    { kind: "msg", thread: undefined },
+    { $or: [{ kind: "msg", n: { $gt: undefined } }] },
+    { thread: { $in: ["t1", undefined] } },
+    { kind: "msg", thread: () => "t2" },
+  ] as never[];
+  for (const filter of wide) {
+    for (const call of [
+      () => messages.delete({ filter }),
+      () => messages.count({ filter }),
+      () => messages.search("One", { filter }),
+      () => messages.stream("One", { filter }).next(),
+    ]) {
+      assert.match((await failure(call(), InvalidRequest)).message, /^filter\..*: is /);
+    }
+  }
+  for (const selection of [{ filter: undefined }, { filter: undefined, all: true }]) {
+    const error = await failure(messages.delete(selection as never), InvalidRequest);
+    assert.match(error.message, /^filter: is undefined/);
+  }
+  assert.equal(await messages.delete({ filter: fields }), 1);
+});
+
+test("a misplaced version and half a character are explained", async () => {
+  const notes = db.collection("explained");
+  const misplaced = await failure(notes.delete("a", { if_version: 1 } as never), InvalidRequest);
+  assert.match(misplaced.message, /delete\(\{ id, if_version \}\)/);
+  const cut = await failure(notes.add({ id: "a", text: "🐝".slice(0, 1) }), InvalidRequest);
+  assert.match(cut.message, /^text: has a lone surrogate/);
+});
