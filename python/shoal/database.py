@@ -27,7 +27,7 @@ from .errors import InvalidRequest, NotFound
 from .results import Snapshot, Snapshots
 
 DEFAULT_COLLECTION = "documents"
-_ALL_TENANTS: Any = ...
+_NO_TENANT: Any = ...
 _NOWHERE: Any = ...
 
 
@@ -115,7 +115,7 @@ class Database(Collection, Rollouts, TenantErasure):
         return Collection(self._connection, name, chosen)
 
     def acting_for(
-        self, *, tenant: str = _ALL_TENANTS, user: str | None = None, groups: Iterable[str] = ()
+        self, *, tenant: str = _NO_TENANT, user: str | None = None, groups: Iterable[str] = ()
     ) -> Database:
         """This database for one of your users: it may do what both your key and the user may.
 
@@ -124,13 +124,17 @@ class Database(Collection, Rollouts, TenantErasure):
         and need not be closed, so make one for each request.
 
         :param tenant: confines it to this tenant's points and documents, also when it writes.
-            Without it the handle reaches all tenants, so None is refused.
-        :param user: a name as in ``readers``, without ``user:``.
+            Use it for a user's own memory. Without it the handle reaches what has no tenant,
+            which all such handles share, so None is refused.
+        :param user: a name as in ``readers``, without ``user:``. It makes nothing private: other
+            users read and delete what this one stores without ``readers``.
         :param groups: names as in ``readers``, without ``group:``. Like users, they span tenants.
         """
         if tenant is None:
-            raise InvalidRequest("tenant is None; to reach all tenants, leave the argument out")
-        named = None if tenant is _ALL_TENANTS else tenant
+            raise InvalidRequest(
+                "tenant is None; leave the argument out only for the documents that have no tenant"
+            )
+        named = None if tenant is _NO_TENANT else tenant
         acting = ActingConnection(self._connection, named, user, groups)
         return Database(acting, self.url, self.embedder)
 

@@ -13,11 +13,12 @@ import pytest
 from node_programs import PROGRAMS, ROOT, install_client, packages, run, type_check
 from provider import Provider, chunk, silence, stream
 from shoald import BIN, Shoald, scaled, until
+from test_capable import says
 from test_downloads import EMBEDDER, files, machine  # noqa: F401
 
 KEY = "the-operator"
 FENCE = re.compile(r"^```(\w*)\n(.*?)^```$", re.MULTILINE | re.DOTALL)
-PAGES = ("docs/typescript.md", "typescript/README.md")
+PAGES = ("docs/typescript.md", "docs/application.md", "typescript/README.md")
 
 
 @pytest.fixture(scope="module")
@@ -48,10 +49,12 @@ def server(provider, tmp_path_factory):
 def examples_of(page):
     """Returns the page's programs, and what they print. A block that imports begins a program."""
     programs = []
+    is_ours = False
     for language, text in FENCE.findall((ROOT / page).read_text()):
         if language == "ts" and "import " in text:
             programs.append(["", ""])
-        if language in ("ts", "text"):
+        is_ours = language == "ts" or (is_ours and language == "text")
+        if is_ours:
             programs[-1][language == "text"] += text
     return programs
 
@@ -129,6 +132,8 @@ def test_a_write_says_once_that_it_waits_for_its_model(project, machine):  # noq
 @pytest.mark.parametrize("page", PAGES)
 def test_the_examples_print_what_the_page_says(project, provider, tmp_path, page):
     assert examples_of(page)
+    if page == "docs/application.md":
+        provider.plan("chat/completions", says("The harbour opens at six [1]."))
     with Shoald(tmp_path / "data", args=with_provider(provider)) as server:
         for program, printed in examples_of(page):
             (project / "example.ts").write_text(program.replace("localhost:6333", server.http))

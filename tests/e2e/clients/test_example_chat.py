@@ -15,7 +15,7 @@ import pytest
 from playwright.sync_api import expect
 from provider import Provider, chunk, silence, stream
 from python_package import ROOT, run
-from shoald import ALL_ROLES, BIN, MODELS, Shoald, scaled, until
+from shoald import BIN, MODELS, scaled, until
 from test_screens import browser  # noqa: F401
 
 APP = ROOT / "examples/chat/app.py"
@@ -259,12 +259,3 @@ def test_the_guide_in_python_on_the_default_models(tmp_path):
     program, wanted = guide("python")
     printed = run(sys.executable, "-c", program, cwd=tmp_path, env=environment(tmp_path))
     assert "".join(printed.split()) == "".join(wanted.split())
-
-
-def test_the_guide_in_typescript(tmp_path):
-    program, wanted = guide("ts")
-    with Shoald(tmp_path / "data", roles=ALL_ROLES) as server:
-        server.wait_models()
-        (tmp_path / "guide.mts").write_text(program.replace("localhost:6333", server.http))
-        printed = run(f"{os.environ['SHOAL_NPM']}/node/bin/node", tmp_path / "guide.mts")
-    assert printed.strip() == wanted.strip()
