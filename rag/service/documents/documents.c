@@ -321,10 +321,12 @@ const struct handler check_documents_handler = {
 
 static enum shoal_err list(struct call *call, const void *request, void *reply)
 {
-    TRY(known_fields_check(call, ((const struct documents_query *)request)->filter));
+    const struct documents_query *q = request;
+    TRY(known_fields_check(call, q->filter));
     struct documents_page *page = reply;
     struct errbuf trouble = { 0 };
-    TRY(documents_list(call_strict(call), request, page));
+    TRY(documents_list(call_strict(call), q, page));
+    TRY(known_fields_check_order(call, q->order_by));
     if (page->wants_index) { /* A failure only makes later lists slow. */
         const enum shoal_err rc = documents_index_times(
             call->gateway, slice_from_str(call->part->name), true, &call->ctx, &trouble);

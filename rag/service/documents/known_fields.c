@@ -24,6 +24,7 @@
 #define SAMPLE_MAX 1024U
 #define SAMPLE_PAGE 16U
 #define LIKELY_MAX 64 /* bytes of its last key */
+#define HOW_TO_DECLARE "A payload index declares a field that none has yet"
 
 const char *const known_fields_of_documents[] = {
     "metadata",     "document",     "path_words",   "title",    "section",    "text",
@@ -39,6 +40,7 @@ struct field_check {
     const struct collection *collection;
     struct query_context ctx;
     bool remembers;
+    bool is_order; /* The field is that of `order_by`, and no filter's. */
 };
 
 /* What some documents tell of a field. */
@@ -144,12 +146,46 @@ static enum shoal_err take_sample(const struct field_check *c, const struct json
 
 static enum shoal_err refuse(const struct field_check *c, struct slice name, struct slice likely)
 {
-    return err_refuse(
-        &c->call->why,
-        "filter: no document has `%.*s`%s%.*s%s A payload index declares a field that "
-        "none has yet",
-        (int)name.len, name.data, likely.len > 0 ? "; did you mean `" : "", (int)likely.len,
-        likely.data, likely.len > 0 ? "`?" : ".");
+    return err_refuse(&c->call->why, "%s: no document has `%.*s`%s%.*s%s " HOW_TO_DECLARE,
+                      c->is_order ? "order_by" : "filter", (int)name.len, name.data,
+                      likely.len > 0 ? "; did you mean `" : "", (int)likely.len, likely.data,
+                      likely.len > 0 ? "`?" : ".");
+}
+
+static enum shoal_err refuse_for_own(const struct field_check *c, struct slice name,
+                                     const char *own)
+{
+    return err_refuse(&c->call->why,
+                      "filter: no document has `%.*s`. Its own field needs the long form: "
+                      "{\"must\": [{\"key\": \"%s\", ..}]}, with \"range\": {\"lt\": ..} or "
+                      "\"match\": {\"value\": ..}. " HOW_TO_DECLARE,
+                      (int)name.len, name.data, own);
+}
+
+/* Returns the payload's key for a field that Shoal writes, or NULL. */
+static const char *own_field(struct slice key)
+{
+    for (const char *const *own = known_fields_of_documents; *own != NULL; own++) {
+        if (slice_is(key, *own)) {
+            return *own;
+        }
+    }
+    return NULL;
+}
+
+/* A short filter names the metadata, but its author may mean the document's own field of that name.
+ * Returns the payload's key for that field, or NULL. */
+static const char *own_namesake(const struct filter_name *name)
+{
+    if (name->path.len != 2 || !slice_is(name->path.steps[0].key, SHARED_MEMBER)) {
+        return NULL;
+    }
+    const struct slice key = name->path.steps[1].key;
+    return slice_is(key, "id")            ? PAYLOAD_DOCUMENT
+           : slice_is(key, "expires_at")  ? EXPIRES_MEMBER
+           : slice_is(key, "readers")     ? READERS_MEMBER
+           : slice_is(key, SHARED_MEMBER) ? NULL
+                                          : own_field(key);
 }
 
 static enum shoal_err name_likely(const struct json_path *path, const struct field_sample *s,
@@ -186,7 +222,10 @@ static enum shoal_err judge(const struct field_check *c, const struct filter_nam
             return refuse(c, name->text, within);
         }
     }
-    if (!name->widens) {
+    const char *own = c->is_order ? NULL : own_namesake(name);
+    bool has_own = false;
+    TRY(own == NULL ? SHOAL_OK : find_field(c, slice_from_str(own), &has_own));
+    if (!name->widens && !has_own) {
         *is_known = true;
         return SHOAL_OK;
     }
@@ -194,6 +233,9 @@ static enum shoal_err judge(const struct field_check *c, const struct filter_nam
     *is_known = sample.is_there;
     if (sample.is_there || sample.documents == 0) {
         return SHOAL_OK;
+    }
+    if (has_own) {
+        return refuse_for_own(c, name->text, own);
     }
     TRY(sample.distance == TYPO_NONE ? SHOAL_OK
                                      : name_likely(&name->path, &sample, c->ctx.arena, &likely));
@@ -204,14 +246,9 @@ static bool needs_check(const struct filter_name *name)
 {
     const struct slice first = name->path.steps[0].key;
     if (slice_is(first, SHARED_MEMBER)) {
-        return name->widens && name->path.len > 1;
+        return (name->widens && name->path.len > 1) || own_namesake(name) != NULL;
     }
-    for (const char *const *own = known_fields_of_documents; *own != NULL; own++) {
-        if (slice_is(first, *own)) {
-            return false;
-        }
-    }
-    return true;
+    return own_field(first) == NULL;
 }
 
 static uint64_t mix(uint64_t digest, struct slice text)
@@ -265,9 +302,10 @@ static enum shoal_err check_name(void *arg, const struct filter_name *name)
 
 /* --- filters ---------------------------------------------------------------------------------- */
 
-static enum shoal_err check(struct call *call, const struct filter *filter, bool remembers)
+static enum shoal_err check(struct call *call, const struct filter *filter, bool remembers,
+                            bool is_order)
 {
-    struct field_check c = { call, call_strict(call).collection, call->ctx, remembers };
+    struct field_check c = { call, call_strict(call).collection, call->ctx, remembers, is_order };
     c.ctx.partial = NULL;
     c.ctx.latest |= !remembers;
     const enum shoal_err checked = filter_each_name(filter, call->arena, check_name, &c);
@@ -281,12 +319,22 @@ static enum shoal_err check(struct call *call, const struct filter *filter, bool
 
 enum shoal_err known_fields_check(struct call *call, const struct filter *filter)
 {
-    return check(call, filter, true);
+    return check(call, filter, true, false);
 }
 
 enum shoal_err known_fields_check_anew(struct call *call, const struct filter *filter)
 {
-    return check(call, filter, false);
+    return check(call, filter, false, false);
+}
+
+enum shoal_err known_fields_check_order(struct call *call, struct slice order_by)
+{
+    const struct filter *unordered = NULL;
+    if (!slice_begins(order_by, SHARED_MEMBER ".")) {
+        return SHOAL_OK;
+    }
+    TRY(filter_is_absent(order_by, call->arena, &unordered, &call->why));
+    return check(call, unordered, true, true);
 }
 
 enum shoal_err known_fields_check_recency(struct call *call, const struct passages_recency *recency)
@@ -298,11 +346,14 @@ enum shoal_err known_fields_check_recency(struct call *call, const struct passag
     }
     TRY(recency_path(recency->field, call->arena, &path));
     TRY(filter_is_absent(path, call->arena, &undated, &call->why));
-    const enum shoal_err checked = check(call, undated, true);
+    const enum shoal_err checked = check(call, undated, true, false);
     if (checked != SHOAL_EINVAL) {
         return checked;
     }
     err_clear(&call->why);
-    return err_set(&call->why, checked, "recency.field: no document has `%.*s` in its metadata",
-                   (int)recency->field.len, recency->field.data);
+    return err_set(
+        &call->why, checked,
+        "recency.field: no document has `%.*s` in its metadata, of those that you may see. "
+        "A payload index on `metadata.%.*s` declares a field that none has yet",
+        (int)recency->field.len, recency->field.data, (int)recency->field.len, recency->field.data);
 }
