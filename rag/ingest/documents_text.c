@@ -151,6 +151,7 @@ enum shoal_err documents_text_continue(struct strict_request r, struct document_
     struct slice original = { NULL, 0 };
     TRY(documents_head_fetch(r.collection, r.ctx, &d->id, 1, &head, r.why));
     if (!head.is_there) {
+        TRY(documents_check_version(d, &head, r.why));
         return err_set(r.why, SHOAL_ENOTFOUND, "no document `%.*s` is stored", (int)d->id.len,
                        d->id.data);
     }

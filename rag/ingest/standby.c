@@ -161,6 +161,13 @@ enum shoal_err standby_choose(const struct collection *c, const struct query_con
                        "\"standby\"",
                        c->embedder);
     }
+    if (!is_active && !is_standby && slice_is(embedder, "none") && c->embedder[0] != '\0') {
+        (void)err_set(why, SHOAL_EINVAL,
+                      "embedder: the request is for a collection of words alone, but this one has "
+                      "the embedder %s; name that, or give the weight 0 to `vectors`",
+                      c->embedder);
+        return err_because(why, ERR_CAUSE_EMBEDDER, SHOAL_EINVAL);
+    }
     if (!is_active && !is_standby) {
         (void)err_set(why, SHOAL_EINVAL,
                       "embedder: the collection has no vectors of %.*s; its embedder is %s, and "
