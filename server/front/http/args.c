@@ -1,6 +1,7 @@
 #include "server/front/http/args.h"
 
 #include "base/scan.h"
+#include "base/scope.h"
 
 /* Decimal digits, at most `max`. */
 bool rest_read_number(struct slice s, uint64_t max, uint64_t *out)
@@ -146,9 +147,36 @@ bool rest_args_has(unsigned known, struct slice name)
     return find_option(known, name) < OPTIONS_LEN;
 }
 
-enum shoal_err rest_args_refuse(struct slice name, struct errbuf *why)
+enum shoal_err rest_args_refuse(struct slice name, unsigned known, const struct json_type *others,
+                                struct errbuf *why)
 {
-    return err_refuse(why, "query argument \"%.*s\" is not known here", (int)name.len, name.data);
+    SCOPED(buf_release) struct buf names = buf_make(ERRBUF_TEXT_MAX);
+    for (size_t k = 0; others != NULL && k < others->keys_len; k++) {
+        (void)buf_printf(&names, "%s%s", names.len > 0 ? ", " : "", others->keys[k].name);
+    }
+    for (size_t a = 0; a < OPTIONS_LEN; a++) {
+        if ((known & 1u << a) != 0) {
+            (void)buf_printf(&names, "%s%s", names.len > 0 ? ", " : "", option_names[a]);
+        }
+    }
+    const struct slice list = names.len > 0 ? buf_slice(&names) : SLICE_LIT("none");
+    return err_refuse(why, "query argument \"%.*s\" is not known here; the address takes %.*s",
+                      (int)name.len, name.data, (int)list.len, list.data);
+}
+
+enum shoal_err rest_args_refuse_conditions(const struct http_request *req, struct errbuf *why)
+{
+    static const char *const fields[] = { "If-Match", "If-None-Match", "If-Unmodified-Since" };
+    for (size_t i = 0; i < sizeof(fields) / sizeof(fields[0]); i++) {
+        struct slice value;
+        if (http_request_field(req, fields[i], &value)) {
+            return err_refuse(why,
+                              "header %s: is not supported, so nothing was written; give a "
+                              "document's `if_version` in the body, or in the address of a DELETE",
+                              fields[i]);
+        }
+    }
+    return SHOAL_OK;
 }
 
 enum shoal_err rest_args_parse(const struct http_request *req, unsigned known,
@@ -163,7 +191,7 @@ enum shoal_err rest_args_parse(const struct http_request *req, unsigned known,
             if (!is_own(req) || (known & REST_ARGS_OTHERS) != 0) {
                 continue;
             }
-            return rest_args_refuse(req->args[i].name, why);
+            return rest_args_refuse(req->args[i].name, known, NULL, why);
         }
         if ((seen & 1u << a) != 0) {
             return err_refuse(why, "query argument %s is given twice", option_names[a]);

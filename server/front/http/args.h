@@ -13,6 +13,7 @@
 #define SHOAL_SERVER_FRONT_HTTP_ARGS_H
 
 #include "base/err.h"
+#include "base/json/json_type.h"
 #include "server/front/http/http_request.h"
 #include "server/service/call.h"
 
@@ -30,8 +31,13 @@ SHOAL_MUST_CHECK enum shoal_err rest_args_parse(const struct http_request *req, 
                                                 struct call_options *out, struct errbuf *why);
 /* Returns whether the name is that of one of these options. */
 bool rest_args_has(unsigned known, struct slice name);
-/* Says that the route has no argument of this name. SHOAL_EINVAL. */
-enum shoal_err rest_args_refuse(struct slice name, struct errbuf *why);
+/* Says that the route has no argument of this name, and names those that it has: the keys of
+ * `others`, which may be NULL, and the options. SHOAL_EINVAL. */
+enum shoal_err rest_args_refuse(struct slice name, unsigned known, const struct json_type *others,
+                                struct errbuf *why);
+/* Refuses a header that makes a write conditional, as If-Match does. SHOAL_EINVAL. */
+SHOAL_MUST_CHECK enum shoal_err rest_args_refuse_conditions(const struct http_request *req,
+                                                            struct errbuf *why);
 /* Digits alone. False: none, or more than `max`, which is below 2^60. */
 bool rest_read_number(struct slice s, uint64_t max, uint64_t *out);
 

@@ -267,5 +267,9 @@ enum shoal_err rest_run(struct rest_call *call)
     const struct operation *op = base->operation;
     const unsigned others = route_reads_query(op, op->handler) ? REST_ARGS_OTHERS : 0;
     TRY(rest_args_parse(call->req, op->options | others, &base->options, &base->why));
+    if ((op->flags & OPERATION_READS) == 0 &&
+        slice_begins(slice_from_str(op->path), "/v1/collections/")) {
+        TRY(rest_args_refuse_conditions(call->req, &base->why));
+    }
     return service_run(base, work);
 }

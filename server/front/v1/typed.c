@@ -57,7 +57,7 @@ static enum shoal_err read_query(struct rest_call *call, struct json_value *out)
         }
         /* A mistyped `if_version` must not go unnoticed. OpenAI's clients add their own. */
         if (key == NULL && op->form != ROUTE_OPENAI) {
-            return rest_args_refuse(a->name, &call->base.why);
+            return rest_args_refuse(a->name, op->options, t, &call->base.why);
         }
         json_key_slice(&w, a->name);
         JSON_ADD(&w, argument_as_member(key, a->value));
@@ -65,6 +65,34 @@ static enum shoal_err read_query(struct rest_call *call, struct json_value *out)
     json_end_object(&w);
     TRY(text.failed);
     return request_parse(&call->base, buf_slice(&text), out);
+}
+
+/* Only Shoal's own routes say more, since the clients of other APIs know the words. */
+static bool says_more(const struct rest_call *call)
+{
+    return slice_begins(slice_from_str(call->base.operation->path), "/v1/collections/");
+}
+
+/* Adds the keys of the type to the refusal of a body that has another. */
+static void name_keys(const struct json_type *t, struct json_value body, struct errbuf *why)
+{
+    SCOPED(buf_release) struct buf names = buf_make(ERRBUF_TEXT_MAX);
+    bool has_other = false;
+    struct slice name;
+    struct json_value v;
+    for (size_t k = 0; k < t->keys_len; k++) {
+        if (t->keys[k].name == NULL) { /* It stands for the keys of another type. */
+            return;
+        }
+        (void)buf_printf(&names, "%s%s", k > 0 ? ", " : "; the keys are ", t->keys[k].name);
+    }
+    for (struct json_iter it = json_iter(body);
+         json_kind(body) == JSON_OBJECT && json_next(&it, &name, &v);) {
+        has_other |= json_kind(v) != JSON_NULL && json_find_key(t->keys, t->keys_len, name) == NULL;
+    }
+    if (has_other && names.len > 0) {
+        (void)slice_put(why->text, sizeof(why->text), strlen(why->text), buf_slice(&names));
+    }
 }
 
 static enum shoal_err read_and_reply(struct rest_call *call)
@@ -77,16 +105,19 @@ static enum shoal_err read_and_reply(struct rest_call *call)
     } else if (h->request != NULL) {
         TRY(h->body_is_optional ? rest_body_or_empty(call, &body) : rest_body(call, &body));
     }
-    TRY(request_read(&call->base, h, &body, &request));
+    const enum shoal_err read = request_read(&call->base, h, &body, &request);
+    if ((read == SHOAL_EINVAL || read == SHOAL_EPARSE) && h->request != NULL && says_more(call)) {
+        name_keys(h->request, body, &call->base.why);
+    }
+    TRY(read);
     return rest_reply(call, request);
 }
 
-/* Only Shoal's own routes say more, since the clients of other APIs know the words. */
 enum shoal_err rest_by_types(struct rest_call *call)
 {
     const enum shoal_err rc = read_and_reply(call);
     if (rc == SHOAL_ENOTFOUND && err_has_cause(&call->base.why, ERR_CAUSE_COLLECTION_MISSING) &&
-        slice_begins(slice_from_str(call->base.operation->path), "/v1/collections/")) {
+        says_more(call)) {
         collections_suggest(&call->base);
     }
     return rc;
