@@ -1,5 +1,6 @@
 #include "client/eval/call.h"
 
+#include "base/json/json_members.h"
 #include "client/eval/report.h"
 #include "client/handle.h"
 
@@ -14,6 +15,7 @@ static enum shoal_err send_request(void *arg, size_t side, const char *route,
     const char *result = what->send(side, route, text.data);
     TRY(result == NULL ? SHOAL_ECANCELED : json_parse(slice_from_str(result), &out->doc, why));
     out->result = json_root(out->doc);
+    out->warning = json_string_or(out->result, "warning", "");
     return SHOAL_OK;
 }
 

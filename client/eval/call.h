@@ -20,8 +20,9 @@ struct shoal_eval {
     const char *measures; /* with commas between them; NULL: the questions decide */
     uint32_t cutoff;      /* 0: 10 */
     struct shoal_eval_side sides[2];
-    /* Posts the body to /v1/collections/NAME/ROUTE. Returns the reply's "result" as JSON, which
-     * must last until the next call. NULL ends the run with SHOAL_E_CANCELED. */
+    /* Posts the body to /v1/collections/NAME/ROUTE. Returns the reply's "result" as JSON, with
+     * the "warning" in it. That must last until the next call. NULL ends the run with
+     * SHOAL_E_CANCELED. */
     const char *(*send)(size_t side, const char *route, const char *body);
     void (*progress)(size_t done, size_t total); /* may be NULL */
 };

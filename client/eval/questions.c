@@ -1,5 +1,4 @@
-/* The file of questions. Members that are not known are passed over, since public sets have many.
- */
+/* The file of questions. Members that are not known are only noted, since public sets have many. */
 #include "client/eval/questions.h"
 
 #include "base/array.h"
@@ -9,6 +8,7 @@
 #include "base/json/json_read.h"
 #include "base/mem.h"
 #include "base/scan.h"
+#include "base/typo.h"
 
 #include <inttypes.h>
 #include <math.h>
@@ -202,6 +202,63 @@ static enum shoal_err take_id(struct eval_questions *qs, struct json_value line,
     return json_string(v, &text) ? keep_text(qs, text, &q->name) : SHOAL_OK;
 }
 
+static enum shoal_err keep_unused(struct eval_questions *qs, struct slice name)
+{
+    for (size_t i = 0; i < qs->unused_len; i++) {
+        if (slice_equal(qs->unused[i], name)) {
+            return SHOAL_OK;
+        }
+    }
+    return qs->unused_len < EVAL_UNUSED_MAX ? keep_text(qs, name, &qs->unused[qs->unused_len++])
+                                            : SHOAL_OK;
+}
+
+static enum shoal_err note_unused(struct eval_questions *qs)
+{
+    SCOPED(buf_release) struct buf names = buf_make(EVAL_NOTES_BYTES_MAX);
+    for (size_t i = 0; i < qs->unused_len; i++) {
+        TRY(buf_printf(&names, "%s%.*s", i > 0 ? ", " : "", json_quote_len(qs->unused[i]),
+                       qs->unused[i].data));
+    }
+    if (qs->unused_len > 0) {
+        const struct slice list = buf_slice(&names);
+        eval_note(&qs->notes, "members of queries that have no effect: %.*s%s", (int)list.len,
+                  list.data, qs->unused_len == EVAL_UNUSED_MAX ? ", ..." : "");
+    }
+    return SHOAL_OK;
+}
+
+/* A line that says nothing of what is right counts as unanswerable, or is left out. So there a
+ * misspelt member would change what is measured, and is refused. */
+static enum shoal_err check_members(struct eval_questions *qs, struct json_value line,
+                                    struct errbuf *why)
+{
+    static const char used[] = "question text messages answers answerable judge evidence "
+                               "documents kind set id _id";
+    static const char *const judging[] = { "documents", "answers", "answerable" };
+    const size_t judging_len = sizeof(judging) / sizeof(judging[0]);
+    struct slice name;
+    struct json_value v;
+    bool is_judged = qs->has_qrels;
+    for (size_t i = 0; i < judging_len; i++) {
+        is_judged |= json_given(line, judging[i], &v);
+    }
+    for (struct json_iter it = json_iter(line); json_next(&it, &name, &v);) {
+        if (line_is_one_of(name, used) || json_kind(v) == JSON_NULL ||
+            (json_kind(v) == JSON_OBJECT && json_len(v) == 0)) {
+            continue;
+        }
+        for (size_t i = 0; !is_judged && i < judging_len; i++) {
+            if (typo_distance(name, judging[i]) != TYPO_NONE) {
+                return err_set(why, SHOAL_EINVAL, "\"%.*s\" is not known; did you mean \"%s\"?",
+                               json_quote_len(name), name.data, judging[i]);
+            }
+        }
+        TRY(keep_unused(qs, name));
+    }
+    return SHOAL_OK;
+}
+
 static enum shoal_err add_question(struct eval_questions *qs, struct json_value line,
                                    const char *unit, uint64_t number, struct errbuf *why)
 {
@@ -212,6 +269,7 @@ static enum shoal_err add_question(struct eval_questions *qs, struct json_value 
     TRY(take_documents(qs, line, &q, why));
     TRY(take_set(qs, line, &q.set, why));
     TRY(take_id(qs, line, &q));
+    TRY(check_members(qs, line, why));
     q.set_name = qs->sets[q.set];
     q.is_unanswerable = q.key.accepted_len == 0 &&
                         (json_given(line, "answerable", &v) || json_given(line, "answers", &v));
@@ -321,6 +379,7 @@ static enum shoal_err settle(struct eval_questions *qs)
             hash_map_add(&seen, hash, i);
         }
     }
+    TRY(note_unused(qs));
     eval_note_tally(&qs->notes, &judgments,
                     "repeated judgments, of which the highest grade counts once");
     eval_note_tally(&qs->notes, &questions, "queries that repeat an earlier one, and count again");
@@ -330,6 +389,7 @@ static enum shoal_err settle(struct eval_questions *qs)
 static enum shoal_err read_files(struct eval_questions *qs, struct eval_file questions,
                                  struct eval_file judgments)
 {
+    qs->has_qrels = judgments.bytes != NULL;
     TRY(decode(qs, questions));
     TRY(read_questions(qs, buf_slice(questions.bytes)));
     if (qs->bad_len == 0 && qs->len == 0) {

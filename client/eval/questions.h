@@ -13,6 +13,7 @@
 
 #define EVAL_QUESTIONS_MAX 1000000
 #define EVAL_SETS_MAX 256
+#define EVAL_UNUSED_MAX 64
 #define EVAL_BYTES_MAX (1U << 30) /* of a file, and of all that is kept of it */
 
 struct eval_question {
@@ -42,6 +43,9 @@ struct eval_questions {
     struct eval_notes problems; /* a line for each bad one of the files */
     size_t bad_len;
     struct eval_notes notes;
+    bool has_qrels;
+    struct slice unused[EVAL_UNUSED_MAX]; /* the names of members that have no effect */
+    size_t unused_len;
 };
 
 struct eval_questions eval_questions_make(void);

@@ -179,6 +179,17 @@ static enum shoal_err score_answer(struct eval_run *run, const struct eval_quest
     return SHOAL_OK;
 }
 
+/* A server without a reranker answers in the first order, with no warning. */
+static bool misses_reranking(const struct eval_side *side, struct json_value result)
+{
+    struct json_value v;
+    bool is_asked = false;
+    bool is_reranked = true;
+    return json_get(json_root(side->settings), "rerank", &v) && json_bool(v, &is_asked) &&
+           is_asked && json_get(result, "passages", &v) && json_len(v) > 0 &&
+           json_get(result, "reranked", &v) && json_bool(v, &is_reranked) && !is_reranked;
+}
+
 static enum shoal_err take_step(struct eval_run *run, struct eval_step step, struct errbuf *why)
 {
     static const char *const routes[MEASURES] = { "search", "context", "ask" };
@@ -193,6 +204,9 @@ static enum shoal_err take_step(struct eval_run *run, struct eval_step step, str
     const double seconds = (double)(end_ns - begun_ns) / 1e9;
     if (reply.warning.len > 0) {
         eval_tally_add(&side->warnings, reply.warning);
+    }
+    if (step.measure != MEASURE_ANSWERS && misses_reranking(side, reply.result)) {
+        eval_tally_question(&side->not_reranked, q);
     }
     TRY(eval_documents_of(reply.result, &run->arena, &o->documents[step.measure]));
     if (step.measure == MEASURE_SEARCH) {
@@ -263,6 +277,9 @@ enum shoal_err eval_perform(struct eval_run *run, struct errbuf *why)
     const enum shoal_err asked = ask_all(run, why);
     for (size_t s = 0; s < run->sides_len; s++) {
         eval_note_tally(&run->notes, &run->sides[s].warnings, "replies%s with a warning",
+                        letter_of(run, s));
+        eval_note_tally(&run->notes, &run->sides[s].not_reranked,
+                        "replies%s that no reranker has read, although `rerank` is true",
                         letter_of(run, s));
     }
     if (asked != SHOAL_OK) {

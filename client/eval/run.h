@@ -32,6 +32,7 @@ struct eval_side {
     struct json_doc *settings;     /* an object with members of requests; the run frees it */
     struct eval_outcome *outcomes; /* one for each question that is asked */
     struct eval_tally warnings;
+    struct eval_tally not_reranked; /* although its settings ask for it */
 };
 
 struct eval_reply {

@@ -45,8 +45,9 @@ def _answer(handle: c_void_p, function: str, *words: bytes | bool | None) -> Any
     if "warning" in reply:
         warnings.warn(reply["warning"], stacklevel=2)
     result = reply.get("result")
-    if isinstance(result, dict) and "passages" in result and "coverage" in reply:
-        result.setdefault("coverage", reply["coverage"])
+    if isinstance(result, dict) and "passages" in result:
+        for beside in reply.keys() & {"coverage", "warning"}:
+            result.setdefault(beside, reply[beside])
     return result
 
 
