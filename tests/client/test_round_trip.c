@@ -399,7 +399,7 @@ static void test_bad_input_gets_its_code_and_a_sentence(void **state)
     search = (struct shoal_search){ .vector = vector, .dim = DIM, .filter = "{\"must\":7" };
     assert_int_equal(shoal_search(f->db, "books", &search, &hits, why), SHOAL_E_INVALID);
     assert_null(hits);
-    assert_int_equal(shoal_delete_where(f->db, "books", "{\"wants\":1}", why), SHOAL_E_INVALID);
+    assert_int_equal(shoal_delete_where(f->db, "books", "{\"wants\":[]}", why), SHOAL_E_INVALID);
     char *json = NULL;
     assert_int_equal(shoal_call(f->db, "GET", "/no/such/route", NULL, &json, why),
                      SHOAL_E_NOT_FOUND);

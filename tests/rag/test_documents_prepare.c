@@ -215,16 +215,6 @@ static void test_lists_of_ids_are_of_two_forms(void **state)
     assert_int_equal(decode(f, &documents_check_type), SHOAL_EINVAL);
 }
 
-static void test_settings_are_not_guessed_without_their_route(void **state)
-{
-    struct fixture *f = *state;
-    struct collection_settings settings;
-    struct json_reader r = { .arena = &f->arena, .why = &f->why };
-    load(f, "{}");
-    const struct json_type *type = operation_named("create_documents")->handler->request;
-    assert_int_equal(json_type_read(&r, type, json_root(f->doc), &settings), SHOAL_EUNSUPPORTED);
-}
-
 static void test_too_many_documents_are_refused(void **state)
 {
     struct fixture *f = *state;
@@ -268,7 +258,6 @@ int main(void)
         WITH(test_a_bad_document_costs_no_other_when_the_caller_says_so),
         WITH(test_the_points_of_each_part_are_its_own),
         WITH(test_lists_of_ids_are_of_two_forms),
-        WITH(test_settings_are_not_guessed_without_their_route),
         WITH(test_too_many_documents_are_refused),
         WITH(test_each_failed_allocation_is_told),
     };

@@ -478,7 +478,8 @@ static void test_bad_reads_are_refused(void **state)
           "offset: value 1.5 is not a valid point ID, valid values are either an unsigned integer "
           "or a UUID" },
         { scroll, "{\"filter\":{\"most\":[]}}", SHOAL_EPARSE,
-          "filter: most: unknown key \"most\"" },
+          "filter: most: unknown key \"most\"; it is no clause (must, should, must_not, "
+          "min_should), and a field is compared with single values or by {\"$in\": [..]}" },
         { count, "{\"exact\":\"yes\"}", SHOAL_EPARSE, "exact: must be true or false, not string" },
     };
     run_bad(*state, cases, LEN(cases));

@@ -280,8 +280,9 @@ static void test_bad_upserts_are_refused(void **state)
           "update_mode: must be upsert, insert_only or update_only" },
         { upsert, "{\"points\":[],\"update_mode\":1}", SHOAL_EPARSE,
           "update_mode: must be a string, not integer" },
-        { upsert, "{\"points\":[],\"update_filter\":{\"x\":1}}", SHOAL_EPARSE,
-          "update_filter: x: unknown key \"x\"" },
+        { upsert, "{\"points\":[],\"update_filter\":{\"x\":[]}}", SHOAL_EPARSE,
+          "update_filter: x: unknown key \"x\"; it is no clause (must, should, must_not, "
+          "min_should), and a field is compared with single values or by {\"$in\": [..]}" },
         { upsert, "{\"batch\":{\"ids\":[1,2],\"vectors\":[[1,2,3]]}}", SHOAL_EVALIDATION,
           "batch: vectors: number of ids and vectors must be equal (2 != 1)" },
         { upsert, "{\"batch\":{\"ids\":[1],\"vectors\":[[1,2,3]],\"payloads\":[]}}",
