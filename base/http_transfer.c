@@ -16,8 +16,6 @@
 
 static_assert(HTTP_DETAIL_MAX >= CURL_ERROR_SIZE, "libcurl writes into the detail");
 
-SCOPE_POINTER(struct curl_slist, curl_slist_free_all);
-
 /* --- connections ------------------------------------------------------------------------------ */
 
 static void start_curl(void)
@@ -78,6 +76,7 @@ static void give_back(struct http_pool *pool, CURL *c)
 struct running_transfer {
     struct http_transfer *transfer;
     CURL *curl;
+    struct curl_slist *fields;
 };
 
 static size_t on_bytes(const char *data, size_t size, size_t count, void *arg)
@@ -204,20 +203,25 @@ static void set_receivers(struct running_transfer *r)
     }
 }
 
-static CURLcode perform(struct running_transfer *r)
+/* Returns false without memory. In either case `finish` must follow. */
+static bool set_up(struct running_transfer *r)
 {
-    CURL *c = r->curl;
     struct http_transfer *t = r->transfer;
-    SCOPED(curl_slist_free_all) struct curl_slist *fields = NULL;
-    if (!list_fields(t->fields, &fields) || !set_request(c, t)) {
-        return CURLE_OUT_OF_MEMORY;
+    t->status = 0;
+    t->retry_after_s = 0;
+    t->detail[0] = '\0';
+    t->location[0] = '\0';
+    if (r->curl == NULL || !list_fields(t->fields, &r->fields) || !set_request(r->curl, t)) {
+        return false;
     }
-    (void)curl_easy_setopt(c, CURLOPT_HTTPHEADER, fields);
-    set_route(c, t);
+    (void)curl_easy_setopt(r->curl, CURLOPT_HTTPHEADER, r->fields);
+    set_route(r->curl, t);
     set_receivers(r);
-    POOL_IDLING();
-    const CURLcode code = curl_easy_perform(c);
+    return true;
+}
 
+static void note_reply(CURL *c, struct http_transfer *t)
+{
     curl_off_t retry_after_s = 0;
     const char *location = NULL;
     (void)curl_easy_getinfo(c, CURLINFO_RESPONSE_CODE, &t->status);
@@ -227,7 +231,6 @@ static CURLcode perform(struct running_transfer *r)
     if (location != NULL && strlen(location) < sizeof(t->location)) {
         (void)slice_put(t->location, sizeof(t->location), 0, slice_from_str(location));
     }
-    return code;
 }
 
 static enum http_outcome outcome_of(CURLcode code)
@@ -248,23 +251,124 @@ static enum http_outcome outcome_of(CURLcode code)
     }
 }
 
-enum http_outcome http_transfer_run(struct http_transfer *t)
+/* Gives the handle to the pool, which may be NULL, and zeroes `r`. */
+static enum http_outcome finish(struct running_transfer *r, struct http_pool *pool, CURLcode code)
 {
-    t->status = 0;
-    t->retry_after_s = 0;
-    t->detail[0] = '\0';
-    t->location[0] = '\0';
-    struct running_transfer r = { .transfer = t, .curl = take_handle(t->pool) };
-    CURLcode code = CURLE_OUT_OF_MEMORY;
-    if (r.curl != NULL) {
-        code = perform(&r);
-        give_back(t->pool, r.curl);
+    struct http_transfer *t = r->transfer;
+    if (r->curl != NULL) {
+        give_back(pool, r->curl);
     }
+    curl_slist_free_all(r->fields);
+    *r = (struct running_transfer){};
     t->reason = curl_easy_strerror(code);
     if (t->detail[0] == '\0') {
         (void)slice_put(t->detail, sizeof(t->detail), 0, slice_from_str(t->reason));
     }
     return outcome_of(code);
+}
+
+enum http_outcome http_transfer_run(struct http_transfer *t)
+{
+    struct running_transfer r = { .transfer = t, .curl = take_handle(t->pool) };
+    CURLcode code = CURLE_OUT_OF_MEMORY;
+    if (set_up(&r)) {
+        POOL_IDLING();
+        code = curl_easy_perform(r.curl);
+        note_reply(r.curl, t);
+    }
+    return finish(&r, t->pool, code);
+}
+
+/* --- many transfers --------------------------------------------------------------------------- */
+
+/* The multi handle owns the connections, so the easy ones are not kept. */
+struct http_multi {
+    CURLM *curl;
+    struct running_transfer running[HTTP_MULTI_MAX];
+};
+
+struct http_multi *http_multi_new(void)
+{
+    SCOPED(mem_free) struct http_multi *m = mem_calloc(1, sizeof(*m));
+    if (m == NULL) {
+        return NULL;
+    }
+    start_curl_once();
+    m->curl = curl_multi_init();
+    if (m->curl == NULL) {
+        return NULL;
+    }
+    (void)curl_multi_setopt(m->curl, CURLMOPT_MAXCONNECTS, (long)HTTP_MULTI_MAX);
+    return TAKE(m);
+}
+
+void http_multi_free(struct http_multi *m)
+{
+    if (m == NULL) {
+        return;
+    }
+    for (size_t i = 0; i < HTTP_MULTI_MAX; i++) {
+        if (m->running[i].transfer != NULL) {
+            http_multi_cancel(m, m->running[i].transfer);
+        }
+    }
+    (void)curl_multi_cleanup(m->curl);
+    mem_free(m);
+}
+
+/* NULL finds a free place. */
+static struct running_transfer *place_of(struct http_multi *m, const struct http_transfer *t)
+{
+    size_t at = 0;
+    while (m->running[at].transfer != t) {
+        at++;
+        assert(at < HTTP_MULTI_MAX);
+    }
+    return &m->running[at];
+}
+
+enum shoal_err http_multi_add(struct http_multi *m, struct http_transfer *t)
+{
+    struct running_transfer *r = place_of(m, NULL);
+    *r = (struct running_transfer){ .transfer = t, .curl = take_handle(NULL) };
+    if (set_up(r) && curl_easy_setopt(r->curl, CURLOPT_PRIVATE, r) == CURLE_OK &&
+        curl_multi_add_handle(m->curl, r->curl) == CURLM_OK) {
+        return SHOAL_OK;
+    }
+    (void)finish(r, NULL, CURLE_OUT_OF_MEMORY);
+    return SHOAL_ENOMEM;
+}
+
+void http_multi_cancel(struct http_multi *m, const struct http_transfer *t)
+{
+    struct running_transfer *r = place_of(m, t);
+    (void)curl_multi_remove_handle(m->curl, r->curl);
+    (void)finish(r, NULL, CURLE_ABORTED_BY_CALLBACK);
+}
+
+struct http_transfer *http_multi_next(struct http_multi *m, unsigned wait_ms,
+                                      enum http_outcome *outcome)
+{
+    int count = 0;
+    const CURLMsg *message = curl_multi_info_read(m->curl, &count);
+    if (message == NULL) {
+        POOL_IDLING();
+        (void)curl_multi_poll(m->curl, NULL, 0, (int)wait_ms, NULL);
+        (void)curl_multi_perform(m->curl, &count); /* After a failure the caller's time runs out. */
+        message = curl_multi_info_read(m->curl, &count);
+    }
+    if (message == NULL) {
+        return NULL;
+    }
+    const CURLcode code = message->data.result;
+    char *place = NULL;
+    (void)curl_easy_getinfo(message->easy_handle, CURLINFO_PRIVATE, &place);
+    struct running_transfer *r = (void *)place;
+    struct http_transfer *t = r->transfer;
+    note_reply(r->curl, t);
+    (void)curl_multi_remove_handle(m->curl, r->curl);
+    *outcome = finish(r, NULL, code);
+    return t;
 }
 
 /* --- retries and forms ------------------------------------------------------------------------ */

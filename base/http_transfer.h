@@ -108,6 +108,24 @@ struct http_transfer {
 /* Blocks until the transfer has ended. It may be run again. */
 enum http_outcome http_transfer_run(struct http_transfer *t);
 
+/* Runs transfers side by side on the calling thread, and keeps their connections for later ones. It
+ * belongs to one thread at a time. */
+struct http_multi;
+#define HTTP_MULTI_MAX 160
+
+/* Returns NULL without memory. */
+struct http_multi *http_multi_new(void);
+/* Gives up what is running. */
+void http_multi_free(struct http_multi *m);
+/* Begins one of up to HTTP_MULTI_MAX transfers, which is borrowed until it ends. Its `pool` is not
+ * used. SHOAL_ENOMEM. */
+SHOAL_MUST_CHECK enum shoal_err http_multi_add(struct http_multi *m, struct http_transfer *t);
+/* Gives a running transfer up. */
+void http_multi_cancel(struct http_multi *m, const struct http_transfer *t);
+/* Returns a transfer that has ended, or NULL if none has after a wait of at most that time. */
+struct http_transfer *http_multi_next(struct http_multi *m, unsigned wait_ms,
+                                      enum http_outcome *outcome);
+
 /* Compares the name of a field, whose case does not count. */
 static inline bool http_name_is(struct slice name, const char *text)
 {

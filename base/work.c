@@ -71,3 +71,11 @@ enum shoal_err work_status(struct errbuf *why)
     const enum shoal_err rc = current == NULL ? SHOAL_OK : current->stopped;
     return rc == SHOAL_OK ? rc : err_set(why, rc, "%s", err_text(rc));
 }
+
+enum shoal_err work_poll(struct errbuf *why)
+{
+    if (current != NULL) {
+        (void)check(current);
+    }
+    return work_status(why);
+}

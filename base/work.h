@@ -41,5 +41,7 @@ struct work_meter *work_exchange(struct work_meter *m);
 bool work_spend(uint64_t steps);
 /* SHOAL_OK, or why the work is stopped. */
 SHOAL_MUST_CHECK enum shoal_err work_status(struct errbuf *why);
+/* The same, after a look at the deadline. A thread that waits spends no steps, and asks this. */
+SHOAL_MUST_CHECK enum shoal_err work_poll(struct errbuf *why);
 
 #endif

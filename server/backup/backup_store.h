@@ -12,6 +12,7 @@
 #include "base/disk.h"
 #include "base/err.h"
 #include "base/rand.h"
+#include "base/range_source.h"
 
 #include <stdatomic.h>
 
@@ -51,6 +52,9 @@ struct backup_store_ops {
 
 struct backup_store {
     const struct backup_store_ops *ops;
+    /* Reads ranges of its objects, and lives as long as the store. NULL in a store that only passes
+     * calls on to another. */
+    struct range_source *ranges;
 };
 
 /* All members outlive the store. */

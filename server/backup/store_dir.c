@@ -111,6 +111,7 @@ static enum shoal_err dir_remove(struct backup_store *base, const char *name, st
 static void dir_free(struct backup_store *base)
 {
     struct dir_store *s = (struct dir_store *)base;
+    range_source_free(base->ranges);
     mem_free(s->dir);
     mem_free(s);
 }
@@ -138,9 +139,11 @@ enum shoal_err backup_store_dir(const char *place, const struct disk *disk,
     s->base.ops = &ops;
     s->disk = disk;
     s->dir = mem_strdup(place);
-    if (s->dir == NULL) {
-        mem_free(s);
-        return SHOAL_ENOMEM;
+    const enum shoal_err rc = s->dir == NULL ? SHOAL_ENOMEM
+                                             : range_source_directory(place, &s->base.ranges);
+    if (rc != SHOAL_OK) {
+        dir_free(&s->base);
+        return rc;
     }
     *out = &s->base;
     return SHOAL_OK;

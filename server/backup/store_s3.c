@@ -10,6 +10,7 @@
 #include "base/certificates.h"
 #include "base/http_transfer.h"
 #include "base/mem.h"
+#include "base/range_http.h"
 #include "base/scan.h"
 #include "base/scope.h"
 #include "base/utf8.h"
@@ -378,11 +379,60 @@ enum shoal_err backup_store_s3_read(struct backup_store *s, const char *target, 
     return ask((struct s3_store *)s, &r, why);
 }
 
+/* --- ranges ----------------------------------------------------------------------------------- */
+
+static void free_keys(void *keys)
+{
+    s3_keys_release(keys);
+    mem_free(keys);
+}
+
+static enum shoal_err sign_range(void *arg, const char *url, struct buf *fields, void **keys,
+                                 struct errbuf *why)
+{
+    const struct s3_store *s = arg;
+    *keys = mem_calloc(1, sizeof(struct s3_keys));
+    TRY_ALLOC(*keys);
+    TRY(s3_credentials_get(s->credentials, *keys, why));
+    const struct s3_signed request = { .method = "GET",
+                                       .url = url,
+                                       .region = s->region,
+                                       .keys = *keys,
+                                       .wall_ns = clock_wall_ns(s->clock) };
+    return s3_sign(&request, fields);
+}
+
+static enum shoal_err judge_range(void *arg, const struct range_refusal *refusal, const void *keys,
+                                  struct errbuf *why)
+{
+    const struct s3_store *s = arg;
+    struct s3_request r = {
+        .method = "GET", .name = refusal->name, .status = refusal->status, .is_for_source = true
+    };
+    (void)slice_put(r.said, sizeof(r.said), 0, slice_from_str(refusal->said));
+    const enum shoal_err rc = translate(&r, why);
+    return rc == SHOAL_EIO && refuses_keys(&r) && s3_credentials_renew(s->credentials, keys, why)
+               ? SHOAL_EUNAVAILABLE
+               : rc;
+}
+
+static enum shoal_err open_ranges(struct s3_store *s, struct errbuf *why)
+{
+    static const struct range_signer signer = { .sign = sign_range,
+                                                .judge = judge_range,
+                                                .free_keys = free_keys };
+    const struct range_http_config config = {
+        .url = s->url, .ca_file = s->ca_bundle, .cancel = s->cancel, .signer = &signer, .arg = s
+    };
+    return range_source_http_with(&config, &s->base.ranges, why);
+}
+
 /* --- life ------------------------------------------------------------------------------------- */
 
 static void s3_free(struct backup_store *base)
 {
     struct s3_store *s = (struct s3_store *)base;
+    range_source_free(base->ranges);
     http_pool_release(&s->pool);
     s3_credentials_free(s->credentials);
     mem_free(s->ca_bundle);
@@ -419,9 +469,12 @@ enum shoal_err backup_store_s3(const char *place, const struct backup_store_conf
                     line_strip(slice_make(place, strcspn(place, ",")), "/"));
     memcpy(s->region, bucket.region, sizeof(s->region));
     s->ca_bundle = bucket.ca_bundle == NULL ? NULL : mem_strdup(bucket.ca_bundle);
-    const enum shoal_err rc = bucket.ca_bundle != NULL && s->ca_bundle == NULL
-                                  ? SHOAL_ENOMEM
-                                  : s3_credentials_new(&bucket, config, &s->credentials);
+    enum shoal_err rc = bucket.ca_bundle != NULL && s->ca_bundle == NULL
+                            ? SHOAL_ENOMEM
+                            : s3_credentials_new(&bucket, config, &s->credentials);
+    if (rc == SHOAL_OK) {
+        rc = open_ranges(s, why);
+    }
     if (rc != SHOAL_OK) {
         s3_free(&s->base);
         return rc;
