@@ -40,8 +40,8 @@ ALLOWED = {
 DIRECTORIES = {
     "client/cli": ("core", "admin", "transfer", "display", "folders", "models", "documents",
                    "answers", ""),
-    "shard": ("store", "log", "field", "segment", "state", "migrate", "filter", "upkeep", "",
-              "search"),
+    "shard": ("blocks", "store", "log", "field", "segment", "state", "migrate", "filter", "upkeep",
+              "", "search"),
     "server": ("catalog", "catalog/control", "directory", "collection", "node", "gateway",
                "cluster", "auth", "limits", "documents", "snapshot", "backup", "", "service",
                "background",
