@@ -30,6 +30,7 @@
 struct channel;
 struct channel_group;
 struct channel_round;
+struct fetch_budget;
 struct shard_job;
 
 struct channel_call {
@@ -46,6 +47,7 @@ struct channel_call {
                                     another one, that one's */
     struct channel_round *round; /* of the fan-out that starts it (channel_round.h), or NULL */
     struct channel_group *group; /* A local shard answers it with these (channel_local.h). */
+    struct fetch_budget *fetch_budget; /* of the request, for a sealed shard; NULL: none */
     /* A round that asks one shard several times sets these two. */
     const struct channel_call *lead; /* the first of those calls; NULL: this one */
     uint32_t together;               /* how many share the time that it takes; at least 1 */

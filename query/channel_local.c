@@ -2,6 +2,7 @@
  * laptop's single process pays for no message at all. */
 #include "query/channel_local.h"
 
+#include "base/fetch_budget.h"
 #include "base/mem.h"
 #include "query/channel_ops.h"
 #include "shard/shard_batch.h"
@@ -25,6 +26,7 @@ static enum shoal_err local_call(const struct local *l, struct channel_call *cal
         l->source.recall(l->source.arg, l->id, &call->arena, &call->result)) {
         return SHOAL_OK;
     }
+    FETCHING_FOR(call->fetch_budget);
     struct shard *shard = NULL;
     void *handle = NULL;
     enum shoal_err rc = l->source.acquire(l->source.arg, l->id, deadline_ns, &handle, &shard, why);
@@ -64,6 +66,7 @@ static enum shoal_err answer_together(const struct channel_group *g, struct errb
     if (channel__timeout_ms(last) == 0) {
         return err_set(why, SHOAL_ETIMEOUT, "the deadline has passed");
     }
+    FETCHING_FOR(last->fetch_budget);
     TRY(l->source.acquire(l->source.arg, l->id, last->request.deadline_ns, &handle, &shard, why));
     for (size_t i = 0; i < g->len; i++) {
         struct channel_call *call = g->calls[i];

@@ -37,6 +37,7 @@ struct engine {
     struct catalog_seat *seat; /* NULL without data */
     struct node *node;
     struct eraser *eraser;
+    struct store_cache *store_cache;
     struct gateway *gateway;
     struct snapshots *snapshots;
     char identity[IDENTITY_LEN + 1];
@@ -197,6 +198,7 @@ static enum shoal_err open_gateway(struct engine *e, const struct engine_config 
         .limiter = config->limiter,
         .helpers = e->helpers,
         .module = config->module,
+        .store_cache = e->store_cache,
         .metrics = config->metrics,
         .clock = config->clock,
         .rand = config->rand,
@@ -258,6 +260,8 @@ static enum shoal_err open_parts(struct engine *e, const struct engine_config *c
     if (!is_gateway) {
         return SHOAL_OK;
     }
+    TRY(store_cache_new(&config->store_cache, config->data_dir, config->budget.disk_bytes_max,
+                        &e->store_cache, why));
     TRY(open_gateway(e, config));
     return open_snapshots(e, config, why);
 }
@@ -334,6 +338,7 @@ void engine_close(struct engine *e)
     eraser_free(e->eraser);
     snapshots_free(e->snapshots);
     gateway_free(e->gateway);
+    store_cache_free(e->store_cache);
     node_close(e->node);
     catalog_seat_close(e->seat);
     directory_close(e->directory);

@@ -6,6 +6,7 @@
  *     <data>/log.mdb         write-ahead log of every group
  *     <data>/catalog.mdb     the catalog, where a cluster began; copies lie in <data>/catalog/
  *     <data>/shards/<id>/    one directory per shard
+ *     <data>/cache/          files without names, of the store cache
  *
  * Threads: open and close from one thread; the parts it hands out as their headers say. */
 #ifndef SHOAL_SERVER_ENGINE_H
@@ -17,6 +18,7 @@
 #include "server/directory/directory.h"
 #include "server/gateway/gateway.h"
 #include "server/gateway/peers.h"
+#include "server/gateway/store_cache.h"
 #include "server/node/node.h"
 #include "shard/upkeep/build_budget.h"
 #include "wire/transport.h"
@@ -49,6 +51,7 @@ struct engine_config {
     uint64_t copy_bytes_per_s;         /* as in struct node_config */
     uint64_t erase_within_ms;          /* as in struct eraser_config */
     uint64_t replace_after_ms;         /* of nodes that stay away; 0: ENGINE_REPLACE_AFTER_MS */
+    struct store_cache_config store_cache;
 };
 
 /* How long a node may be away until its replicas are made anew on others. */

@@ -7,6 +7,7 @@
 #include "server/backup/backups_status.h"
 #include "server/catalog/replica_placement.h"
 #include "server/gateway/gateway_config.h"
+#include "server/gateway/store_cache.h"
 #include "server/module.h"
 #include "server/node/node_health.h"
 #include "server/service/operation_counters.h"
@@ -217,6 +218,18 @@ static void check_issuer(struct call *call)
     problems_sweep(d, PROBLEM_ISSUER, began_ns);
 }
 
+static void check_store_cache(struct call *call)
+{
+    const struct store_cache *cache = gateway_parts(call->gateway)->store_cache;
+    const char *name = call->service->config.name;
+    if (cache != NULL && store_cache_stats(cache).is_disk_failing) {
+        problem_report(call_directory(call), PROBLEM_CACHE_DISK, "", name,
+                       "%s cannot be written, so reads fetch their blocks again", cache->dir);
+    } else {
+        problem_clear(call_directory(call), PROBLEM_CACHE_DISK, "", name);
+    }
+}
+
 /* --- all checks ------------------------------------------------------------------------------- */
 
 static void expire(struct call *call, enum problem_kind kind, uint64_t age_ns)
@@ -242,6 +255,7 @@ static enum shoal_err check_all(struct call *call, const struct catalog_map *m, 
                    shortfalls == 1 ? "shard has" : "shards have");
     set(call, PROBLEM_UNDER_REPLICATED, "", shortfalls > 0 ? cause : "");
     check_issuer(call);
+    check_store_cache(call);
     expire(call, PROBLEM_PROVIDER_CALL, DEPENDENCY_FAILURE_NS);
     expire(call, PROBLEM_CONVERTER, DEPENDENCY_FAILURE_NS);
     expire(call, PROBLEM_EXTRACTOR, DEPENDENCY_FAILURE_NS);
@@ -361,6 +375,7 @@ enum shoal_err health_observe(struct call *call)
         return SHOAL_ENOMEM;
     }
     cluster_view_observe(&view, call->gateway);
+    store_cache_observe(gateway_parts(call->gateway)->store_cache, gateway_metrics(call->gateway));
     for (size_t i = 0; i < all.len; i++) {
         counts[all.items[i].kind]++;
     }

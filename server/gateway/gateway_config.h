@@ -10,6 +10,7 @@
 #include <stdatomic.h>
 
 struct catalog_seat;
+struct store_cache;
 
 /* All outlive the gateway. */
 struct gateway_config {
@@ -26,7 +27,8 @@ struct gateway_config {
     const struct rand_source *rand;
     gateway_wake_fn *wake; /* see gateway_set_waker */
     void *wake_arg;
-    const atomic_bool *stopping; /* once true, shards that do not answer are not asked again */
+    const atomic_bool *stopping;     /* once true, shards that do not answer are not asked again */
+    struct store_cache *store_cache; /* NULL: it reads no sealed shards */
 };
 
 SHOAL_MUST_CHECK enum shoal_err gateway_new(const struct gateway_config *config,

@@ -34,6 +34,13 @@ static void put_rows(struct cli_table *t, struct json_value status)
                   ("[last {last_backup}[, oldest check {oldest_check}][; {trouble}]|"
                    "[oldest check {oldest_check}[; {trouble}]|{trouble}]]"));
     }
+    struct json_value cache;
+    if (json_get(status, "store_cache", &cache)) {
+        TABLE_PUT(t, cache, "cache", "{limit_bytes:size}", "{block_bytes:size} in blocks",
+                  ("{copy_bytes:size} in copies; fetched "
+                   "{fetched_bytes:size} by {requests:n} "
+                   "request{requests:s}"));
+    }
     CLI_EACH (v, status, "providers") {
         TABLE_PUT(t, v, "provider", "{name|?}", "[{up}up|down]",
                   "[{trouble}|{url}][, through {gateway}]");

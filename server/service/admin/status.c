@@ -3,6 +3,8 @@
 #include "server/auth/oidc.h"
 #include "server/background/health.h"
 #include "server/backup/backups_status.h"
+#include "server/gateway/gateway_config.h"
+#include "server/gateway/store_cache.h"
 #include "server/module.h"
 
 /* The status waits so long for the shards of one collection. */
@@ -107,6 +109,25 @@ static const struct json_key problem_keys[] = {
 static const struct json_type problem_type = { JSON_OBJECT_TYPE(struct problem_status,
                                                                 problem_keys) };
 
+static const struct json_key cache_keys[] = {
+    { JSON_FIELD("limit_bytes", struct block_cache_stats, bytes_max),
+      .description = "Its size, as by `--store-cache`." },
+    { JSON_FIELD("block_bytes", struct block_cache_stats, block_bytes),
+      .description = "What it holds in single blocks." },
+    { JSON_FIELD("copy_bytes", struct block_cache_stats, room_bytes),
+      .description = "What it holds in whole copies." },
+    { JSON_FIELD("hits", struct block_cache_stats, hits),
+      .description = "Blocks that it had, since the process started." },
+    { JSON_FIELD("misses", struct block_cache_stats, misses),
+      .description = "Blocks that it lacked." },
+    { JSON_FIELD("requests", struct block_cache_stats, requests),
+      .description = "Requests to stores for those." },
+    { JSON_FIELD("fetched_bytes", struct block_cache_stats, fetched_bytes),
+      .description = "Bytes that they brought." },
+};
+static const struct json_type cache_type = { JSON_OBJECT_TYPE(struct block_cache_stats,
+                                                              cache_keys) };
+
 struct process_status {
     const char *version, *name, *roles;
     bool is_ready;
@@ -121,6 +142,7 @@ struct process_status {
     size_t collections_len;
     struct backup_status *backups;
     size_t backups_len;
+    struct block_cache_stats *store_cache;
 };
 
 static const struct json_key status_keys[] = {
@@ -145,6 +167,10 @@ static const struct json_key status_keys[] = {
       .description = "All collections." },
     { JSON_FIELD_LIST("backups", struct process_status, backups, backups_len, backup_type),
       .description = "The backup stores in use." },
+    { JSON_FIELD_POINTER("store_cache", struct process_status, store_cache, cache_type),
+      .if_empty = JSON_LEFT_OUT,
+      .description =
+          "This process's cache of sleeping and published collections, once it is used." },
 };
 static const struct json_type status_type = { JSON_OBJECT_TYPE(struct process_status,
                                                                status_keys) };
@@ -188,6 +214,15 @@ static enum shoal_err add_health(struct call *call, struct process_status *out)
     return out->problems == NULL ? SHOAL_ENOMEM : SHOAL_OK;
 }
 
+static enum shoal_err add_store_cache(struct call *call, struct process_status *out)
+{
+    struct block_cache_stats *stats = arena_array(call->arena, 1, sizeof(*stats));
+    TRY_ALLOC(stats);
+    *stats = store_cache_stats(gateway_parts(call->gateway)->store_cache);
+    out->store_cache = stats->requests > 0 ? stats : NULL;
+    return SHOAL_OK;
+}
+
 static enum shoal_err get_status(struct call *call, const void *request, void *reply)
 {
     struct process_status *out = reply;
@@ -212,6 +247,7 @@ static enum shoal_err get_status(struct call *call, const void *request, void *r
             ask_collection(call, m->collections[i], &out->collections[out->collections_len++]);
         }
     }
+    TRY(add_store_cache(call, out));
     TRY(add_health(call, out));
     return config->backups == NULL
                ? SHOAL_OK
