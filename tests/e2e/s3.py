@@ -148,6 +148,10 @@ class Bucket:
                     self.answer(204)
                 elif "list-type=2" in self.path and may_list:
                     self.answer(200, bucket.listing(self.path))
+                elif self.path in bucket.objects and self.headers["Range"]:
+                    first, last = map(int, self.headers["Range"].removeprefix("bytes=").split("-"))
+                    part = bucket.objects[self.path][first:last + 1]
+                    self.answer(206 if part else 416, part)
                 elif self.path in bucket.objects:
                     self.answer(200, bucket.objects[self.path])
                 elif may_list:
@@ -158,7 +162,7 @@ class Bucket:
             do_GET = do_HEAD = do_PUT = do_DELETE = handle_all
 
         self.server = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Handler)
-        self.server.socket.listen(64)  # The parts of a backup come over many connections.
+        self.server.socket.listen(512)  # Parts and ranges come over many connections.
         self.thread = threading.Thread(target=self.server.serve_forever, args=[0.02], daemon=True)
 
     def listing(self, target):
