@@ -41,7 +41,7 @@ DIRECTORIES = {
     "client/cli": ("core", "admin", "transfer", "display", "folders", "models", "documents",
                    "answers", ""),
     "shard": ("blocks", "store", "log", "field", "segment", "state", "migrate", "filter", "upkeep",
-              "", "search"),
+              "", "search", "sealed"),
     "server": ("catalog", "catalog/control", "directory", "collection", "node", "gateway",
                "cluster", "auth", "limits", "documents", "snapshot", "backup", "", "service",
                "background",

@@ -82,18 +82,14 @@ void shard_set_options(struct shard *s, const struct shard_options *options)
 
 /* --- open ------------------------------------------------------------------------------------- */
 
-static enum shoal_err check_config(const struct shard_config *c, struct errbuf *why)
+enum shoal_err shard__check_schema(const struct schema *schema, struct errbuf *why)
 {
-    if (c->id == 0 || c->dir == NULL || c->log == NULL || c->builders == NULL || c->disk == NULL ||
-        c->clock == NULL || c->rand == NULL) {
-        return err_set(why, SHOAL_EINVAL, "shard: an id, a directory and its helpers are needed");
-    }
-    if (c->schema.spaces_len > SPACES_MAX) {
+    if (schema->spaces_len > SPACES_MAX) {
         return err_set(why, SHOAL_EINVAL, "shard: %" PRIu32 " vectors a point, more than %d",
-                       c->schema.spaces_len, SPACES_MAX);
+                       schema->spaces_len, SPACES_MAX);
     }
-    for (uint32_t i = 0; i < c->schema.spaces_len; i++) {
-        const struct space *space = &c->schema.spaces[i];
+    for (uint32_t i = 0; i < schema->spaces_len; i++) {
+        const struct space *space = &schema->spaces[i];
         if (space->dim == 0 || space->dim > VECTOR_DIM_MAX) {
             return err_set(why, SHOAL_EINVAL, "shard: dim %" PRIu32 " is not in 1..%d", space->dim,
                            VECTOR_DIM_MAX);
@@ -108,6 +104,15 @@ static enum shoal_err check_config(const struct shard_config *c, struct errbuf *
         }
     }
     return SHOAL_OK;
+}
+
+static enum shoal_err check_config(const struct shard_config *c, struct errbuf *why)
+{
+    if (c->id == 0 || c->dir == NULL || c->log == NULL || c->builders == NULL || c->disk == NULL ||
+        c->clock == NULL || c->rand == NULL) {
+        return err_set(why, SHOAL_EINVAL, "shard: an id, a directory and its helpers are needed");
+    }
+    return shard__check_schema(&c->schema, why);
 }
 
 static enum shoal_err join(char **out, const char *dir, const char *name, struct errbuf *why)
@@ -274,14 +279,9 @@ static enum shoal_err open_log(struct shard *s, struct errbuf *why)
     return s->config.disk->remove_file(s->config.disk->arg, mark, why);
 }
 
-static enum shoal_err open_all(struct shard *s, const struct shard_config *config, bool offline,
-                               struct errbuf *why)
+static enum shoal_err open_all(struct shard *s, bool offline, struct errbuf *why)
 {
-    enum shoal_err rc = take_config(s, config, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    rc = open_state(s, offline, why);
+    enum shoal_err rc = open_state(s, offline, why);
     if (rc != SHOAL_OK) {
         return rc;
     }
@@ -312,15 +312,10 @@ static enum shoal_err open_all(struct shard *s, const struct shard_config *confi
     return shard__scrub_start(s, why);
 }
 
-static enum shoal_err open_either(const struct shard_config *config, bool offline,
-                                  struct shard **out, struct errbuf *why)
+enum shoal_err shard__new(const struct shard_config *config, struct shard **out, struct errbuf *why)
 {
-    *out = NULL;
-    enum shoal_err rc = check_config(config, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
     struct shard *s = mem_calloc(1, sizeof(*s));
+    *out = s;
     if (s == NULL) {
         return err_set(why, SHOAL_ENOMEM, "out of memory for a shard");
     }
@@ -336,7 +331,20 @@ static enum shoal_err open_either(const struct shard_config *config, bool offlin
     shard__sample_init(s, config);
     pacer_init(&s->pacer, config->clock);
     write_gate_init(&s->gate);
-    rc = open_all(s, config, offline, why);
+    return take_config(s, config, why);
+}
+
+static enum shoal_err open_either(const struct shard_config *config, bool offline,
+                                  struct shard **out, struct errbuf *why)
+{
+    struct shard *s = NULL;
+    *out = NULL;
+    enum shoal_err rc = check_config(config, why);
+    if (rc != SHOAL_OK) {
+        return rc;
+    }
+    rc = shard__new(config, &s, why);
+    rc = rc == SHOAL_OK ? open_all(s, offline, why) : rc;
     if (rc != SHOAL_OK) {
         shard_close(s);
         return err_prefix(why, rc, "shard %" PRIu64, config->id);
@@ -364,6 +372,9 @@ void shard_close(struct shard *s)
         return;
     }
     atomic_store(&s->closing, true);
+    if (s->sealed != NULL) {
+        s->sealed->stop(s);
+    }
     pacer_stop(&s->pacer);
     job_stop(&s->filler);
     builder_stop(&s->builder);
@@ -377,6 +388,9 @@ void shard_close(struct shard *s)
     current_release(&s->current);
     shard__metrics_close(s);
     state_close(s->state);
+    if (s->sealed != NULL) {
+        s->sealed->release(s);
+    }
     copy_queue_release(&s->copying);
     admission_release(&s->admission);
     builder_release(&s->builder);

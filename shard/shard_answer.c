@@ -206,8 +206,8 @@ static enum shoal_err read_points(struct answering a)
     return rc;
 }
 
-enum shoal_err shard_answer(struct shard *s, struct shard_request *q, struct arena *arena,
-                            struct shard_answer *out)
+enum shoal_err shard__answer(struct shard *s, struct shard_request *q, struct arena *arena,
+                             struct shard_answer *out)
 {
     const uint32_t limit = limit_of(q);
     *out = (struct shard_answer){ .rc = SHOAL_OK };
@@ -226,4 +226,11 @@ enum shoal_err shard_answer(struct shard *s, struct shard_request *q, struct are
         out->len = 0;
     }
     return out->rc;
+}
+
+enum shoal_err shard_answer(struct shard *s, struct shard_request *q, struct arena *arena,
+                            struct shard_answer *out)
+{
+    const struct sealed_calls *sealed = shard__sealed(s);
+    return sealed != NULL ? sealed->answer(s, q, arena, out) : shard__answer(s, q, arena, out);
 }

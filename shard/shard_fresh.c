@@ -165,7 +165,7 @@ enum shoal_err shard_catch_up(struct shard *s, const struct shard_fresh *fresh,
         }
         asks = contact != RLOG_CONTACT_NEEDED;
     }
-    if (!asks && shard_applied(s) < fresh->since) {
+    if (!asks && s->sealed == NULL && shard_applied(s) < fresh->since) {
         const uint64_t wait_ns = least(left_ns(s, deadline_ns), FOLLOW_MS * NS_PER_MS);
         POOL_WAITING();
         current_wait_applied(&s->current, fresh->since, s->config.clock,

@@ -102,7 +102,10 @@ static void report_of(struct shard *s, const struct generation *g, struct shard_
 {
     shard__options(s, options);
     build_options_fit(options, g);
-    builder_report(&s->builder, g, options, out);
+    *out = (struct builder_report){ .goes_on = false };
+    if (s->sealed == NULL) {
+        builder_report(&s->builder, g, options, out);
+    }
 }
 
 static void tell_work(struct shard *s, const struct generation *g, struct shard_info *out)
@@ -206,8 +209,10 @@ void shard_info(struct shard *s, struct shard_info *out)
     out->points = g->points + s->health.lost_points;
     out->growing_rows = g->growing_live;
     out->applied_index = g->applied;
-    struct store_stats stats;
-    store_stats(state_store(s->state), &stats);
+    struct store_stats stats = { .used_bytes = 0 };
+    if (s->sealed == NULL) {
+        store_stats(state_store(s->state), &stats);
+    }
     out->disk_bytes += stats.used_bytes + shard__attachments_bytes(s);
     out->vector_bytes = generation_vector_bytes(g);
     out->payload_bytes = payload_bytes(s);

@@ -137,8 +137,9 @@ static enum shoal_err load_segment(struct shard_loading *l, const struct segment
     if (rc != SHOAL_OK) {
         return rc;
     }
-    rc = open_segment(l, m, checked_ms, &lost);
-    if (rc == SHOAL_ENOMEM) {
+    rc = s->sealed != NULL ? s->sealed->open_segment(s, m, &l->view.segment, why)
+                           : open_segment(l, m, checked_ms, &lost);
+    if (rc == SHOAL_ENOMEM || (rc != SHOAL_OK && s->sealed != NULL)) {
         return err_prefix(why, rc, "segment %" PRIu64, m->id);
     }
     if (rc != SHOAL_OK) { /* the file's trouble, not the shard's: the others may be served */
@@ -238,7 +239,7 @@ static enum shoal_err load_words(struct shard_loading *l, const struct fields *f
     s->words.files.dir = s->segments_dir;
     s->words.files.disk = s->config.disk;
     enum shoal_err rc = word_index_load(&x, &s->words.files, why);
-    if (rc == SHOAL_OK) {
+    if (rc == SHOAL_OK && s->sealed == NULL) {
         rc = old_postings_find(x.state, x.txn, x.fields, &has_old_postings, why);
     }
     atomic_store(&s->words.has_old_postings, has_old_postings);

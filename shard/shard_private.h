@@ -110,7 +110,8 @@ struct shard {
     char *dir;
     char *segments_dir;
     struct state *state;
-    struct rlog *rlog; /* NULL while a segment is missing: read only */
+    struct rlog *rlog;                 /* NULL while a segment is missing: read only */
+    const struct sealed_calls *sealed; /* NULL unless it is sealed; then it has no log either */
     struct rlog_machine machine;
     struct shard_metrics metrics;
 
@@ -174,6 +175,14 @@ SHOAL_MUST_CHECK enum shoal_err copy_queue_wait_room(struct copy_queue *c,
  * that is no shard of this process yet. Only shard_verify and shard_close may be called with it. */
 SHOAL_MUST_CHECK enum shoal_err shard__open_offline(const struct shard_config *config,
                                                     struct shard **out, struct errbuf *why);
+
+/* Makes a shard that has neither a state nor a generation yet. *out is to be closed after a failure
+ * too. SHOAL_ENOMEM, SHOAL_ETOOBIG. */
+SHOAL_MUST_CHECK enum shoal_err shard__new(const struct shard_config *config, struct shard **out,
+                                           struct errbuf *why);
+/* SHOAL_EINVAL: no shard can have these vectors. */
+SHOAL_MUST_CHECK enum shoal_err shard__check_schema(const struct schema *schema,
+                                                    struct errbuf *why);
 
 /* Makes g the current generation and takes over its reference. The caller holds `writer`. */
 void shard__publish(struct shard *s, struct generation *g);

@@ -36,7 +36,7 @@ void shard__note_search(struct shard *s)
 
 enum shoal_err shard__note_damage(struct shard *s, enum shoal_err rc, const struct errbuf *why)
 {
-    if (rc == SHOAL_ECORRUPT && !health_is_red(&s->health, NULL)) {
+    if (rc == SHOAL_ECORRUPT && s->sealed == NULL && !health_is_red(&s->health, NULL)) {
         health_report(&s->health, rc, why);
     }
     return rc;
@@ -85,6 +85,11 @@ bool shard__has_all_rows(const struct shard *s)
 const struct shard_config *shard__config(const struct shard *s)
 {
     return &s->config;
+}
+
+const struct sealed_calls *shard__sealed(const struct shard *s)
+{
+    return s->sealed;
 }
 
 struct state *shard__state(struct shard *s)

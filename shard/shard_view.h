@@ -34,8 +34,8 @@ void shard__leave(struct shard *s, struct generation *g);
 /* The current generation, with a reference for the caller (generation_unref). */
 struct generation *shard__pin(struct shard *s);
 
-/* Gives `rc` back. Where it is SHOAL_ECORRUPT, stored data was damaged: the shard is red from then
- * on. */
+/* Gives `rc` back. Where it is SHOAL_ECORRUPT, stored data was damaged: a live shard is red from
+ * then on. */
 enum shoal_err shard__note_damage(struct shard *s, enum shoal_err rc, const struct errbuf *why);
 /* As builder_note_search. */
 void shard__note_search(struct shard *s);
@@ -62,6 +62,24 @@ const struct shard_config *shard__config(const struct shard *s);
 void shard__space_options(struct shard *s, uint32_t space, struct space_options *out);
 /* state.mdb, for reads that need no generation of the same applied index. */
 struct state *shard__state(struct shard *s);
+
+/* --- sealed shards ---------------------------------------------------------------------------- */
+
+/* What a sealed shard (sealed/sealed.h) does otherwise than a live one. */
+struct sealed_calls {
+    /* It takes the place of shard_answer, and calls shard__answer. */
+    enum shoal_err (*answer)(struct shard *s, struct shard_request *q, struct arena *arena,
+                             struct shard_answer *out);
+    /* It takes the place of segment_open. */
+    enum shoal_err (*open_segment)(const struct shard *s, const struct segment_manifest *m,
+                                   struct segment **out, struct errbuf *why);
+    void (*stop)(struct shard *s);    /* ends its job when the shard closes */
+    void (*release)(struct shard *s); /* when its generations and its state are gone */
+};
+/* NULL for a live shard. */
+const struct sealed_calls *shard__sealed(const struct shard *s);
+SHOAL_MUST_CHECK enum shoal_err shard__answer(struct shard *s, struct shard_request *q,
+                                              struct arena *arena, struct shard_answer *out);
 
 /* --- live recall ------------------------------------------------------------------------------ */
 

@@ -41,7 +41,7 @@ static uint32_t bucket_sum(const struct word_segment *s, uint32_t bucket)
     return (uint32_t)hash64_seeded(s->bytes + b->begin, b[1].begin - b->begin, bucket);
 }
 
-static void path_of(const struct word_files *files, uint64_t file, char path[DISK_PATH_MAX])
+void word_files_path(const struct word_files *files, uint64_t file, char path[DISK_PATH_MAX])
 {
     (void)snprintf(path, DISK_PATH_MAX, "%s/%016" PRIx64 WORD_FILE_SUFFIX, files->dir, file);
 }
@@ -84,13 +84,28 @@ enum shoal_err word_segment_adopt(const char *bytes, size_t len, struct word_seg
     return wrap(bytes, len, false, out, why);
 }
 
+enum shoal_err word_segment_borrow(struct slice bytes, uint64_t file, struct word_segment **out,
+                                   struct errbuf *why)
+{
+    TRY(wrap(bytes.data, bytes.len, true, out, why));
+    (*out)->file = file;
+    if (file != 0 && word_segment_check(*out)) {
+        return SHOAL_OK;
+    }
+    mem_free(TAKE(*out));
+    return err_set(why, SHOAL_ECORRUPT, "word segment %016" PRIx64 " is damaged", file);
+}
+
 enum shoal_err word_segment_open(const struct word_files *files, uint64_t file,
                                  struct word_segment **out, struct errbuf *why)
 {
     char path[DISK_PATH_MAX];
     uint64_t len = 0;
     *out = NULL;
-    path_of(files, file, path);
+    if (files->open != NULL) {
+        return files->open(files->arg, file, out, why);
+    }
+    word_files_path(files, file, path);
     TRY(files->disk->size(files->disk->arg, path, &len, why));
     const int fd = open(path, O_RDONLY | O_CLOEXEC);
     if (fd < 0) {
@@ -127,7 +142,7 @@ enum shoal_err word_segment_save(struct word_segment *s, const struct word_files
     s->head.sum = sum_of(s);
     memcpy((char *)s->bytes, &s->head, sizeof(s->head));
     const uint64_t file = name_of(s);
-    path_of(files, file, path);
+    word_files_path(files, file, path);
     TRY(files->disk->write_whole(files->disk->arg, path, s->bytes, s->head.bytes, why));
     return word_segment_open(files, file, out, why);
 }
@@ -145,9 +160,9 @@ void word_segment_unref(struct word_segment *s)
     if (s == NULL || atomic_fetch_sub_explicit(&s->refs, 1, memory_order_acq_rel) != 1) {
         return;
     }
-    if (s->file != 0) {
+    if (s->files != NULL) {
         (void)munmap((void *)s->bytes, s->head.bytes);
-    } else {
+    } else if (s->file == 0) {
         mem_free((void *)s->bytes);
     }
     mem_free(s);
@@ -213,7 +228,7 @@ void word_segment_mark_damaged(struct word_segment *s)
 {
     if (!atomic_exchange(&s->is_damaged, true) && s->files != NULL) {
         char path[DISK_PATH_MAX];
-        path_of(s->files, s->file, path);
+        word_files_path(s->files, s->file, path);
         log_warn("a word segment is damaged; it is rebuilt from the payloads",
                  LOG_STR("path", path));
         s->files->on_damage(s->files->arg);
@@ -221,15 +236,20 @@ void word_segment_mark_damaged(struct word_segment *s)
 }
 
 /* To read a mapped file behind its end would kill the process, so the length is asked first. */
-static bool file_is_intact(const struct word_segment *s)
+static bool file_is_whole(const struct word_segment *s)
 {
     char path[DISK_PATH_MAX];
     uint64_t len = 0;
-    path_of(s->files, s->file, path);
+    word_files_path(s->files, s->file, path);
     const enum shoal_err rc = s->files->disk->size(s->files->disk->arg, path, &len, NULL);
-    const bool is_whole = rc == SHOAL_ENOTFOUND ? !s->files->is_current(s->files->arg, s)
-                                                : rc == SHOAL_OK && len == s->head.bytes;
-    return is_whole && name_of(s) == s->file && sum_of(s) == s->head.sum;
+    return rc == SHOAL_ENOTFOUND ? !s->files->is_current(s->files->arg, s)
+                                 : rc == SHOAL_OK && len == s->head.bytes;
+}
+
+static bool file_is_intact(const struct word_segment *s)
+{
+    return (s->files == NULL || file_is_whole(s)) && name_of(s) == s->file &&
+           sum_of(s) == s->head.sum;
 }
 
 bool word_segment_check(struct word_segment *s)

@@ -72,8 +72,12 @@ struct word_files {
     void (*on_damage)(void *arg); /* is called once for a segment, by the thread that finds it */
     /* Whether the shard still has the segment. If not, its file may be gone under a reader. */
     bool (*is_current)(void *arg, const struct word_segment *segment);
+    /* Takes the place of word_segment_open, for a shard without files. NULL: it has them. */
+    enum shoal_err (*open)(void *arg, uint64_t file, struct word_segment **out, struct errbuf *why);
     void *arg;
 };
+
+void word_files_path(const struct word_files *files, uint64_t file, char path[DISK_PATH_MAX]);
 
 #define WORD_TOTALS_MAX 256
 
@@ -92,7 +96,7 @@ struct word_segment {
     bool is_dense;                  /* Its slots are consecutive rows. */
     bool has_long_rows;             /* It has positions, and rows over WORD_POSITIONS_LENGTH_MAX. */
     uint64_t file;                  /* the checksum that names it; 0: it is in memory */
-    const struct word_files *files; /* NULL if it is in memory */
+    const struct word_files *files; /* NULL if it is in memory, or borrowed */
     struct word_totals totals[WORD_TOTALS_MAX]; /* by hash */
     atomic_size_t refs;
     atomic_bool is_damaged;
@@ -123,6 +127,9 @@ struct word_positions {
  * one reference, here and below. SHOAL_ECORRUPT, SHOAL_ENOMEM. */
 SHOAL_MUST_CHECK enum shoal_err word_segment_adopt(const char *bytes, size_t len,
                                                    struct word_segment **out, struct errbuf *why);
+/* Checks all of a file's bytes, which begin at a multiple of 8 and outlive the segment. */
+SHOAL_MUST_CHECK enum shoal_err word_segment_borrow(struct slice bytes, uint64_t file,
+                                                    struct word_segment **out, struct errbuf *why);
 /* SHOAL_ENOTFOUND, SHOAL_ECORRUPT, SHOAL_EIO, SHOAL_ENOMEM. */
 SHOAL_MUST_CHECK enum shoal_err word_segment_open(const struct word_files *files, uint64_t file,
                                                   struct word_segment **out, struct errbuf *why);

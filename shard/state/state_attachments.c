@@ -4,6 +4,7 @@
 #include "base/hash.h"
 #include "base/log.h"
 #include "shard/state/state_dump.h"
+#include "shard/state/state_sealed.h"
 #include "shard/state/state_tables.h"
 
 #include <inttypes.h>
@@ -168,6 +169,20 @@ static enum shoal_err read_file(const struct state *s, const uint64_t file[RECOR
     return rc;
 }
 
+/* A sealed state has the file's bytes in a table, under the key of the reference. */
+static enum shoal_err read_sealed(struct store_txn *txn, struct slice key,
+                                  const uint64_t file[RECORD_LEN], struct slice *out,
+                                  struct errbuf *why)
+{
+    const enum shoal_err rc = store_get(txn, STATE_SEALED_FILES, key, out);
+    if (rc != SHOAL_OK && rc != SHOAL_ENOTFOUND) {
+        return err_set(why, rc, "an attachment cannot be read: %s", err_text(rc));
+    }
+    return out->len == file[FILE_BYTES] && hash64(out->data, out->len) == file[FILE_CHECKSUM]
+               ? SHOAL_OK
+               : err_set(why, SHOAL_ECORRUPT, "a sealed attachment is missing or damaged");
+}
+
 /* --- one attachment --------------------------------------------------------------------------- */
 
 enum shoal_err state_attachment_get(const struct state *s, struct store_txn *txn,
@@ -184,6 +199,9 @@ enum shoal_err state_attachment_get(const struct state *s, struct store_txn *txn
     rc = get_record(s, txn, file_key(id, &key), file, why);
     if (rc != SHOAL_OK || file[FILE_BYTES] == 0) {
         return rc;
+    }
+    if (store_is_sealed(s->store)) {
+        return read_sealed(txn, file_key(id, &key), file, out, why);
     }
     rc = read_file(s, file, room, why);
     *out = rc == SHOAL_OK ? buf_slice(room) : *out;

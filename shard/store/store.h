@@ -18,6 +18,11 @@
  * What store_write_lazily changes stays in an overlay in memory (overlay.h), and all transactions
  * see it as if it were in the file. Every other write, and store_sync, flushes the overlay first.
  *
+ * A sealed store has no file: it reads sealed tables (shard/store/sealed_tables.h), by the calls
+ * for read transactions alone. These may then block on the network, and fail as that does. Some of
+ * its tables lend their slices only for STORE_SEALED_STEPS further lookups or moves in the same
+ * table.
+ *
  * Values begin at even addresses only; those that fill more than half a page begin 16 bytes into
  * one. */
 #ifndef SHOAL_SHARD_STORE_H
@@ -35,12 +40,14 @@
 #define STORE_TABLES_MAX 32
 #define STORE_READERS_MAX 1024
 #define STORE_MANY_MAX 16
+#define STORE_SEALED_STEPS 64u
 /* Kept back for store_write_freeing, in the map and (store_reserve.h) on the disk: deleting copies
  * pages before it frees any. */
 #define STORE_RESERVE_BYTES (4u << 20)
 
 struct clock;
 struct store_reserve;
+struct tables;
 
 enum store_sync {
     STORE_SYNC_FULL,    /* a commit that returned or was found at opening survives power loss */
@@ -83,6 +90,9 @@ struct store_stats {
  * SHOAL_EFULL, SHOAL_ENOMEM. */
 SHOAL_MUST_CHECK enum shoal_err store_open(const struct store_config *config, struct store **out,
                                            struct errbuf *why);
+/* The tables outlive the store, and give the handles. SHOAL_ENOMEM. */
+SHOAL_MUST_CHECK enum shoal_err store_open_sealed(struct tables *tables, struct store **out);
+bool store_is_sealed(const struct store *s);
 /* All transactions have ended. Flushes and syncs nothing. NULL is fine. */
 void store_close(struct store *s);
 /* Makes or finds tables, all in one transaction; not while a write transaction is open. On failure
@@ -130,6 +140,9 @@ enum shoal_err store_get(struct store_txn *txn, store_table t, struct slice key,
  * absent has NULL for its data. */
 enum shoal_err store_get_many(struct store_txn *txn, store_table t, const struct slice *keys,
                               size_t len, struct slice *values);
+/* Says that this thread will soon look these keys up, in any transaction. A sealed store fetches
+ * them in one round with whatever the thread reads next. Others do nothing. */
+void store_announce(struct store_txn *txn, store_table t, const struct slice *keys, size_t len);
 /* Whether store_get_many should expect its pages on the disk, and ask for them together. */
 void store_expect_disk(struct store *s, bool on_disk);
 enum shoal_err store_put(struct store_txn *txn, store_table t, struct slice key, struct slice value,

@@ -11,6 +11,7 @@
 
 struct store_cursor {
     struct store_txn *txn;
+    struct tables_cursor *sealed; /* in the place of all the rest, or NULL */
     MDB_cursor *mdb;
     store_table table;
     /* While pages are looked at: the key that it stands on, if any, and a leaf around which all
@@ -108,6 +109,9 @@ static struct slice slice_of(const MDB_val *v)
 enum shoal_err store_get(struct store_txn *txn, store_table t, struct slice key,
                          struct slice *value)
 {
+    if (txn->sealed != NULL) {
+        return tables_get(txn->sealed, t, key, value);
+    }
     MDB_val k = val_of(key);
     MDB_val v = { 0, NULL };
     const struct overlay_entry *e = overlay_find(txn->overlay, t, key);
@@ -223,6 +227,10 @@ enum shoal_err store_clear(struct store_txn *txn, store_table t, struct errbuf *
 
 enum shoal_err store_count(struct store_txn *txn, store_table t, uint64_t *out)
 {
+    if (txn->sealed != NULL) {
+        *out = tables_count(txn->sealed, t);
+        return SHOAL_OK;
+    }
     MDB_stat stat = { 0 };
     const int mrc = mdb_stat(txn->mdb, t, &stat);
     *out = stat.ms_entries + (uint64_t)(txn->overlay != NULL ? txn->overlay->tables[t].entries : 0);
@@ -231,6 +239,10 @@ enum shoal_err store_count(struct store_txn *txn, store_table t, uint64_t *out)
 
 enum shoal_err store_table_bytes(struct store_txn *txn, store_table t, uint64_t *out)
 {
+    if (txn->sealed != NULL) {
+        *out = tables_bytes(txn->sealed, t);
+        return SHOAL_OK;
+    }
     MDB_stat stat = { 0 };
     const int mrc = mdb_stat(txn->mdb, t, &stat);
     *out = (stat.ms_branch_pages + stat.ms_leaf_pages + stat.ms_overflow_pages) *
@@ -240,6 +252,18 @@ enum shoal_err store_table_bytes(struct store_txn *txn, store_table t, uint64_t 
 }
 
 /* --- cursors ---------------------------------------------------------------------------------- */
+
+/* Takes over `c`. */
+static enum shoal_err open_sealed(struct store_cursor *c, struct store_cursor **out)
+{
+    const enum shoal_err rc = tables_cursor_open(c->txn->sealed, c->table, &c->sealed);
+    if (rc != SHOAL_OK) {
+        mem_free(c);
+        return rc;
+    }
+    *out = c;
+    return SHOAL_OK;
+}
 
 enum shoal_err store_cursor_open(struct store_txn *txn, store_table t, struct store_cursor **out,
                                  struct errbuf *why)
@@ -252,6 +276,10 @@ enum shoal_err store_cursor_open(struct store_txn *txn, store_table t, struct st
     }
     c->txn = txn;
     c->table = t;
+    c->sealed = NULL;
+    if (txn->sealed != NULL) {
+        return open_sealed(c, out);
+    }
     c->at_len = c->looked.first_len = c->looked.last_len = c->shown_len = 0;
     c->merges = txn->reads ? overlay_changes(txn->overlay, t) : txn->overlay != NULL;
     c->step = 0;
@@ -266,10 +294,12 @@ enum shoal_err store_cursor_open(struct store_txn *txn, store_table t, struct st
 
 void store_cursor_close(struct store_cursor *c)
 {
-    if (c != NULL) {
+    if (c != NULL && c->sealed != NULL) {
+        tables_cursor_close(c->sealed);
+    } else if (c != NULL) {
         mdb_cursor_close(c->mdb);
-        mem_free(c);
     }
+    mem_free(c);
 }
 
 static bool spans(const struct store_span *s, struct slice key)
@@ -382,6 +412,9 @@ static enum shoal_err merge(struct store_cursor *c, struct slice from, int step,
 enum shoal_err store_cursor_seek(struct store_cursor *c, struct slice from, struct slice *key,
                                  struct slice *value)
 {
+    if (c->sealed != NULL) {
+        return tables_cursor_seek(c->sealed, from, key, value);
+    }
     c->step = 0;
     return c->merges ? merge(c, from, 1, true, key, value)
                      : cursor_move(c, from.len == 0 ? MDB_FIRST : MDB_SET_RANGE, val_of(from), key,
@@ -390,18 +423,27 @@ enum shoal_err store_cursor_seek(struct store_cursor *c, struct slice from, stru
 
 enum shoal_err store_cursor_next(struct store_cursor *c, struct slice *key, struct slice *value)
 {
+    if (c->sealed != NULL) {
+        return tables_cursor_move(c->sealed, 1, key, value);
+    }
     return c->merges ? merge(c, slice_make(c->shown, c->shown_len), 1, false, key, value)
                      : cursor_move(c, MDB_NEXT, (MDB_val){ 0, NULL }, key, value);
 }
 
 enum shoal_err store_cursor_prev(struct store_cursor *c, struct slice *key, struct slice *value)
 {
+    if (c->sealed != NULL) {
+        return tables_cursor_move(c->sealed, -1, key, value);
+    }
     return c->merges ? merge(c, slice_make(c->shown, c->shown_len), -1, false, key, value)
                      : cursor_move(c, MDB_PREV, (MDB_val){ 0, NULL }, key, value);
 }
 
 enum shoal_err store_cursor_last(struct store_cursor *c, struct slice *key, struct slice *value)
 {
+    if (c->sealed != NULL) {
+        return tables_cursor_last(c->sealed, key, value);
+    }
     c->step = 0;
     return c->merges ? merge(c, slice_make(NULL, 0), -1, true, key, value)
                      : cursor_move(c, MDB_LAST, (MDB_val){ 0, NULL }, key, value);

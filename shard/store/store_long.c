@@ -59,6 +59,9 @@ enum shoal_err store_read_begin_long(struct store *s, struct store_txn **out, st
 {
     struct store_txn *txn = NULL;
     *out = NULL;
+    if (s->sealed != NULL) {
+        return store__begin_sealed(s, out);
+    }
     const enum shoal_err rc = store__txn_new(s, &txn, why);
     if (rc != SHOAL_OK) {
         return rc;

@@ -164,6 +164,9 @@ enum shoal_err store_get_many(struct store_txn *txn, store_table t, const struct
     struct mapped_table table;
     struct way ways[STORE_MANY_MAX];
     assert(len <= STORE_MANY_MAX);
+    if (txn->sealed != NULL) {
+        return tables_get_many(txn->sealed, t, keys, len, values);
+    }
     const bool here = len > 1 && find_table(txn, t, &table);
     if (here) {
         search_tree(&table, keys, ways, len);

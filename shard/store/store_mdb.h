@@ -7,6 +7,7 @@
 
 #include "base/thread.h"
 #include "shard/store/overlay.h"
+#include "shard/store/sealed_tables.h"
 #include "shard/store/store.h"
 #include "shard/store/store_check.h"
 #include "shard/store/store_disk.h"
@@ -27,6 +28,7 @@ struct store_marks {
 
 struct store {
     /* Immutable once open. */
+    struct tables *sealed; /* If it is not NULL, there is no environment and no file. */
     MDB_env *env;
     size_t map_bytes_max;
     const struct clock *clock; /* NULL: a growth waits for no reader */
@@ -56,6 +58,7 @@ struct store {
 
 struct store_txn {
     struct store *store;
+    struct tables_txn *sealed; /* in the place of `mdb`, or NULL */
     MDB_txn *mdb;
     bool reads;            /* and does not write */
     bool map_full;         /* a call met a full map or overlay: the transaction is run again */
@@ -87,6 +90,8 @@ enum shoal_err store__look_ahead(struct store_txn *txn, store_table t, enum stor
 /* A reader that has not begun; a store that is fit has them. SHOAL_ENOMEM, or as store__check_fit.
  */
 enum shoal_err store__txn_new(struct store *s, struct store_txn **out, struct errbuf *why);
+/* store_read_begin for a sealed store (store_sealed.c). */
+enum shoal_err store__begin_sealed(struct store *s, struct store_txn **out);
 /* Under `writer`: store_flush. */
 enum shoal_err store__flush(struct store *s, struct errbuf *why);
 void store__gate_enter(struct store *s);

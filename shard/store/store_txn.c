@@ -230,6 +230,9 @@ static enum shoal_err write_growing(struct store *s, size_t ceiling, store_write
 
 static enum shoal_err check_writable(const struct store *s, struct errbuf *why)
 {
+    if (s->sealed != NULL) {
+        return err_set(why, SHOAL_EINVAL, "sealed tables can only be read");
+    }
     return s->disk.read_only
                ? err_set(why, SHOAL_EINVAL, "%s is open for reading only", s->disk.path)
                : store__check_fit(s, why);
@@ -437,6 +440,9 @@ enum shoal_err store_read_begin(struct store *s, struct store_txn **out, struct 
 {
     struct store_txn *txn = NULL;
     *out = NULL;
+    if (s->sealed != NULL) {
+        return store__begin_sealed(s, out);
+    }
     const enum shoal_err rc = store__txn_new(s, &txn, why);
     if (rc != SHOAL_OK) {
         return rc;
@@ -461,7 +467,9 @@ void store_read_end(struct store_txn *txn)
     if (txn == NULL) {
         return;
     }
-    if (txn->own != NULL) {
+    if (txn->sealed != NULL) {
+        tables_end(txn->sealed);
+    } else if (txn->own != NULL) {
         store__long_end(txn);
     } else {
         mdb_txn_abort(txn->mdb);

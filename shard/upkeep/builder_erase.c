@@ -24,12 +24,13 @@ static bool builds_from_before(struct builder *b, uint64_t index)
 struct erase_goal {
     uint64_t below;   /* Segments with lower ids are to hold nothing that was removed. */
     uint64_t seal_to; /* Growing rows below it may have removed vectors in state.mdb. */
+    uint64_t settled; /* The rows below it are to be indexed. 0: none need be. */
 };
 
-static struct erase_goal set_goal(struct builder *b)
+static struct erase_goal set_goal(struct builder *b, bool settles)
 {
     struct shard_options options;
-    struct erase_goal goal = { 0, 0 };
+    struct erase_goal goal = { 0, 0, 0 };
     struct generation *g = b->config.host.look(b->config.host.arg, &options);
     for (size_t i = 0; i < g->segments_len; i++) {
         raise_to(&goal.below, segment_info(g->segments[i].segment)->id + 1);
@@ -38,6 +39,8 @@ static struct erase_goal set_goal(struct builder *b)
         const struct space *space = &g->schema.spaces[i];
         raise_to(&goal.seal_to, space_is_gone(space) ? g->next_row : space->first_row);
     }
+    goal.settled = settles ? g->next_row : 0;
+    raise_to(&goal.seal_to, goal.settled);
     goal.seal_to = goal.seal_to > g->growing_begin ? goal.seal_to : 0;
     generation_unref(g);
     mutex_lock(&b->lock);
@@ -47,6 +50,18 @@ static struct erase_goal set_goal(struct builder *b)
     mutex_unlock(&b->lock);
     builder_wake(b);
     return goal;
+}
+
+/* While new rows come, the builder may never rest. */
+static bool has_settled(struct builder *b, const struct generation *g,
+                        const struct shard_options *options, uint64_t row)
+{
+    bool is_indexed = g->next_row > row;
+    for (size_t i = 0; i < g->segments_len && is_indexed; i++) {
+        is_indexed = segment_info(g->segments[i].segment)->row_begin >= row ||
+                     !build_lacks_index(g, i, options);
+    }
+    return row == 0 || is_indexed || !builder__has_work(b);
 }
 
 static bool is_reached(struct builder *b, struct erase_goal goal)
@@ -62,6 +77,7 @@ static bool is_reached(struct builder *b, struct erase_goal goal)
         }
         is_so = is_so && (is_clean || m->id >= goal.below);
     }
+    is_so = is_so && has_settled(b, g, &options, goal.settled);
     generation_unref(g);
     return is_so;
 }
@@ -86,8 +102,8 @@ static enum shoal_err check_lanes(struct builder *b, struct erase_goal goal, str
     return rc;
 }
 
-enum shoal_err builder_erase(struct builder *b, uint64_t index, bool is_awaited,
-                             const struct wipe_wait *wait, struct errbuf *why)
+static enum shoal_err rewrite(struct builder *b, uint64_t index, bool is_awaited, bool settles,
+                              const struct wipe_wait *wait, struct errbuf *why)
 {
     enum shoal_err rc = SHOAL_OK;
     mutex_lock(&b->lock);
@@ -98,7 +114,7 @@ enum shoal_err builder_erase(struct builder *b, uint64_t index, bool is_awaited,
     while (rc == SHOAL_OK && builds_from_before(b, index)) {
         rc = wipe_pause(wait, WIPE_POLL_MS, why);
     }
-    const struct erase_goal goal = set_goal(b);
+    const struct erase_goal goal = set_goal(b, settles);
     while (rc == SHOAL_OK && !is_reached(b, goal)) {
         rc = check_lanes(b, goal, why);
         rc = rc == SHOAL_OK ? wipe_pause(wait, WIPE_POLL_MS, why) : rc;
@@ -112,4 +128,16 @@ enum shoal_err builder_erase(struct builder *b, uint64_t index, bool is_awaited,
     b->erase_below = --b->erasing == 0 ? 0 : b->erase_below;
     mutex_unlock(&b->lock);
     return rc;
+}
+
+enum shoal_err builder_erase(struct builder *b, uint64_t index, bool is_awaited,
+                             const struct wipe_wait *wait, struct errbuf *why)
+{
+    return rewrite(b, index, is_awaited, false, wait, why);
+}
+
+enum shoal_err builder_settle(struct builder *b, uint64_t index, const struct wipe_wait *wait,
+                              struct errbuf *why)
+{
+    return rewrite(b, index, true, true, wait, why);
 }

@@ -12,5 +12,9 @@
  * ordinary priority. Errors are those of wipe_pause, and the failure of a build. */
 SHOAL_MUST_CHECK enum shoal_err builder_erase(struct builder *b, uint64_t index, bool is_awaited,
                                               const struct wipe_wait *wait, struct errbuf *why);
+/* The same, and all rows that grow now are sealed and indexed. Unless more rows come, the builder
+ * has no work left. It makes no merge that it would not make anyway. */
+SHOAL_MUST_CHECK enum shoal_err builder_settle(struct builder *b, uint64_t index,
+                                               const struct wipe_wait *wait, struct errbuf *why);
 
 #endif
