@@ -215,7 +215,7 @@ static enum shoal_err open_engine(struct embedded *e, const char *dir, struct er
     TRY(transport_nng_new(0, e->clock, &e->transport, why));
     TRY(peers_new(e->transport, &e->peers));
     TRY(embedded_models_new(e->peers, e->clock, e->metrics, &e->models));
-    const struct engine_config config = {
+    struct engine_config config = {
         .data_dir = dir,
         .roles = ENGINE_GATEWAY | ENGINE_NODE | ENGINE_CATALOG,
         .url = "",
@@ -226,6 +226,7 @@ static enum shoal_err open_engine(struct embedded *e, const char *dir, struct er
         .clock = e->clock,
         .rand = rand_system(),
     };
+    TRY(store_cache_configure_by_variables(&config.store_cache, why));
     const enum shoal_err rc = engine_open(&config, &e->engine, why);
     if (rc == SHOAL_EBUSY) { /* the engine's own sentence names an option of the server */
         return err_set(why, rc,

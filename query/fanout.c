@@ -103,6 +103,7 @@ static void prepare(struct fanout *f, size_t shard, struct channel_round *round)
     if (rc == SHOAL_OK) {
         channel__prepare_in(channel_of(f, shard), f->ctx->clock, &q,
                             shard_request_reads(q.kind) ? round : NULL, &f->calls[shard]);
+        f->calls[shard].fetch_budget = f->ctx->stats == NULL ? NULL : &f->ctx->stats->fetched;
     } else {
         channel_refuse(channel_of(f, shard), f->ctx->clock, &q, rc, &f->calls[shard]);
     }

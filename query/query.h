@@ -22,6 +22,7 @@
 #include "base/clock.h"
 #include "base/err.h"
 #include "base/err_cause.h"
+#include "base/fetch_budget.h"
 #include "query/collection.h"
 #include "query/coverage.h"
 #include "query/plan/plan.h"
@@ -46,6 +47,7 @@ struct query_stats {
     atomic_bool met_change;
     /* It has waited in vain for a model worker, and so does not wait for each further model. */
     atomic_bool has_waited;
+    struct fetch_budget fetched; /* from stores, by sealed shards */
 };
 
 struct query_context {

@@ -1,5 +1,6 @@
 #include "server/process/options_table.h"
 
+#include "server/gateway/store_cache.h"
 #include "server/module.h"
 #include "server/process/module_options.h"
 
@@ -396,6 +397,7 @@ static const struct config_option rows[] = {
       .max = UINT64_C(3650) * 24 * 3600 * 1000,
       .help = "Deleted and overwritten data is removed from the files within this time. After half "
               "of it, the segments that hold such data are rewritten." },
+    STORE_CACHE_OPTIONS,
     { .key = "copy-rate",
       .kind = CONFIG_BYTES,
       .fallback = "0",

@@ -107,7 +107,7 @@ static enum shoal_err open_engine(struct process *p, struct errbuf *why)
     roles |= (o->roles & ROLE_GATEWAY) != 0 ? (unsigned)ENGINE_GATEWAY : 0;
     roles |= (o->roles & ROLE_NODE) != 0 ? (unsigned)ENGINE_NODE : 0;
     roles |= (o->roles & ROLE_CATALOG) != 0 ? (unsigned)ENGINE_CATALOG : 0;
-    const struct engine_config config = {
+    struct engine_config config = {
         .data_dir = o->data,
         .roles = roles,
         .name = o->name,
@@ -132,6 +132,7 @@ static enum shoal_err open_engine(struct process *p, struct errbuf *why)
         .replace_after_ms = o->replace_after_ms,
         .scrub = { .bytes_per_s = o->scrub_bytes_per_s, .every_ms = o->scrub_every_ms },
     };
+    TRY(store_cache_configure(o->config, &config.store_cache, why));
     TRY(engine_open(&config, &p->engine, why));
     snprintf(p->name, sizeof(p->name), "%s", engine_name(p->engine));
     return SHOAL_OK;

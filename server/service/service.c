@@ -8,10 +8,12 @@
 #include "base/turnstile.h"
 #include "limit/loans.h"
 #include "server/catalog/source_records.h"
+#include "server/gateway/gateway_config.h"
 #include "server/gateway/gateway_fence.h"
 #include "server/gateway/gateway_seal.h"
 #include "server/gateway/gateway_session.h"
 #include "server/gateway/gateway_sleep.h"
+#include "server/gateway/store_cache.h"
 #include "server/limits/cost_tally.h"
 #include "server/limits/storage_quota.h"
 #include "server/module.h"
@@ -398,6 +400,11 @@ static enum shoal_err run_in_budget(struct call *call, service_work_fn *work)
 {
     struct query_stats stats = { .work = 0 }; /* outside the call, which threads of a batch copy */
     struct write_charge charge;
+    const struct store_cache *cache = gateway_parts(call->gateway)->store_cache;
+    /* Other operations, such as the copy of a collection, are meant to read all of it. */
+    if (cache != NULL && call->operation != NULL && call->operation->right == NEEDS_READ) {
+        stats.fetched.bytes_max = cache->fetch_bytes_max;
+    }
     call->ctx.stats = &stats;
     write_charge_begin(&charge, call);
     const uint64_t cost_before = call->ctx.used->money; /* A deferred call runs twice. */
