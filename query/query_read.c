@@ -14,10 +14,11 @@ enum shoal_err query__points_room(const struct query_context *ctx, size_t len,
 {
     *out = (struct query_points){ .ids = arena_array(ctx->arena, len, sizeof(*out->ids)),
                                   .shards = arena_array(ctx->arena, len, sizeof(*out->shards)),
-                                  .versions = arena_array(ctx->arena, len,
-                                                          sizeof(*out->versions)) };
-    return out->ids == NULL || out->shards == NULL || out->versions == NULL ? SHOAL_ENOMEM
-                                                                            : SHOAL_OK;
+                                  .versions = arena_array(ctx->arena, len, sizeof(*out->versions)),
+                                  .rows = arena_array(ctx->arena, len, sizeof(*out->rows)) };
+    return out->ids == NULL || out->shards == NULL || out->versions == NULL || out->rows == NULL
+               ? SHOAL_ENOMEM
+               : SHOAL_OK;
 }
 
 /* The shard of the point's n-th group; where its shard is known there is one. */
@@ -32,10 +33,12 @@ enum shoal_err query__split(const struct collection *c, const struct query_conte
     const size_t shards = c->shards_len;
     const size_t groups = points->shards != NULL ? 1 : c->groups_len;
     out->ids = arena_array(ctx->arena, points->len * groups, sizeof(*out->ids));
+    out->rows = arena_array(ctx->arena, points->len * groups, sizeof(*out->rows));
     out->place = arena_array(ctx->arena, points->len * groups, sizeof(*out->place));
     out->first = arena_array(ctx->arena, shards + 1, sizeof(*out->first));
     size_t *fill = arena_array(ctx->arena, shards, sizeof(*fill));
-    if (out->ids == NULL || out->place == NULL || out->first == NULL || fill == NULL) {
+    if (out->ids == NULL || out->rows == NULL || out->place == NULL || out->first == NULL ||
+        fill == NULL) {
         return SHOAL_ENOMEM;
     }
     for (size_t i = 0; i < points->len * groups; i++) {
@@ -48,6 +51,7 @@ enum shoal_err query__split(const struct collection *c, const struct query_conte
     for (size_t i = 0; i < points->len * groups; i++) {
         const size_t at = fill[shard_at(c, points, i / groups, i % groups)]++;
         out->ids[at] = points->ids[i / groups];
+        out->rows[at] = points->rows != NULL ? points->rows[i / groups] : 0;
         out->place[at] = i / groups;
     }
     assert(out->first[shards] == points->len * groups);
@@ -72,7 +76,9 @@ static enum shoal_err make_requests(struct fanout *f, const struct query_context
             .deadline_ns = deadline_ns,
             .trace_id = ctx->trace_id,
             .what = *what,
-            .fetch = { .ids = split->ids + split->first[s], .len = n },
+            .fetch = { .ids = split->ids + split->first[s],
+                       .len = n,
+                       .rows = split->rows + split->first[s] },
         };
         f->requests[s] = &list[s];
     }

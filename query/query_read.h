@@ -20,6 +20,7 @@ struct query_points {
     struct point_id *ids;
     uint16_t *shards;   /* of each; NULL: not known */
     uint64_t *versions; /* when they were found; used to check a filter again */
+    uint64_t *rows;     /* as in struct shard_hit; may be NULL */
     size_t len;
 };
 /* Room for so many, of known shards. SHOAL_ENOMEM. */
@@ -33,9 +34,16 @@ static inline void query__points_add(struct query_points *p, const struct point_
     p->shards[p->len++] = shard;
 }
 
+static inline void query__points_add_hit(struct query_points *p, const struct shard_hit *hit)
+{
+    p->rows[p->len] = hit->row;
+    query__points_add(p, &hit->id, hit->version, hit->shard);
+}
+
 /* The ids of each shard, and where each stood in the caller's list. */
 struct query_split {
     struct point_id *ids; /* of all shards, one shard after the other */
+    uint64_t *rows;       /* of the same */
     size_t *place;        /* ids[i] stood at place[i] */
     size_t *first;        /* of shard s: ids[first[s]] .. ids[first[s + 1] - 1] */
 };

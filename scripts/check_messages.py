@@ -72,7 +72,7 @@ NOT_SENT = {
     # Only SHARD_SEARCH knows it.
     "what.small_bytes", "scroll.what.small_bytes", "order.what.small_bytes",
     # They only save work within a process.
-    "search.prepared", "search.shared_scan",
+    "search.prepared", "search.shared_scan", "fetch.rows",
     # The op has it.
     "write.filter",
     # The receiver fills these in.

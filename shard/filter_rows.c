@@ -10,7 +10,7 @@
 
 /* Points between two looks at the clock. A work meter looks sooner where points are costly. */
 #define DEADLINE_POINTS 512
-/* One point by its id costs as much as so many in a walk. */
+/* One point by its row costs as much as so many in a walk. */
 #define WALK_COST 4
 /* A sample ends at one in so many of the rows that it may spare. */
 #define SAMPLE_SHARE 32
@@ -24,6 +24,7 @@ struct evaluation {
     const struct shard_view *view; /* NULL: the filter asks for ids alone */
     const struct generation *g;
     struct row_set *out;
+    struct row_set *unasked; /* while ask_many runs */
     const struct filter_forms *forms;
     struct filter_result *result;
     uint64_t deadline_ns;
@@ -141,8 +142,9 @@ static enum shoal_err ask_place(struct evaluation *e, const struct row_place *pl
     if (rc != SHOAL_OK) {
         return rc;
     }
-    if (filter_needs_payload(e->filter)) {
-        rc = state_payload_get(e->view->state, e->view->txn, &point.id, &payload, why);
+    if (filter_needs_payload(e->filter) && e->unasked == NULL) {
+        rc = state_payload_of(e->view->state, e->view->txn, &point.id, generation_row(e->g, place),
+                              &payload, why);
         if (rc != SHOAL_OK) {
             return rc;
         }
@@ -202,33 +204,29 @@ static enum shoal_err ask_few(struct evaluation *e, const struct row_set *open, 
     return SHOAL_OK;
 }
 
-static enum shoal_err ask_many(struct evaluation *e, const struct row_set *open, struct errbuf *why)
+static enum shoal_err ask_payload(void *arg, const struct state_seen *seen, struct errbuf *why)
 {
-    struct state_walk walk;
-    struct state_seen seen;
-    enum shoal_err rc = state_walk_begin(&walk, e->view->state, e->view->txn, NULL, true, why);
-    if (rc != SHOAL_OK) {
-        return rc;
+    struct evaluation *e = arg;
+    struct row_place place;
+    if (!generation_find(e->g, seen->point.row, &place) || !row_set_has(e->unasked, &place)) {
+        return look_at_clock(e, why);
     }
-    while (rc == SHOAL_OK) {
-        struct row_place place;
-        rc = state_walk_next(&walk, &seen, why);
-        if (rc != SHOAL_OK) {
-            break;
-        }
-        if (generation_find(e->g, seen.point.row, &place) && row_set_has(open, &place)) {
-            const struct filter_point point = {
-                .id = seen.id,
-                .schema = &e->g->schema,
-                .spaces = schema_spaces_at(&e->g->schema, seen.point.row, seen.point.spaces)
-            };
-            rc = ask_point(e, &place, &point, seen.payload, why);
-        } else {
-            rc = look_at_clock(e, why);
-        }
-    }
-    state_walk_end(&walk);
-    return rc == SHOAL_ENOTFOUND ? SHOAL_OK : rc;
+    const struct filter_point point = { .id = seen->id,
+                                        .schema = &e->g->schema,
+                                        .spaces = schema_spaces_at(&e->g->schema, seen->point.row,
+                                                                   seen->point.spaces) };
+    row_set_remove(e->unasked, &place);
+    return ask_point(e, &place, &point, seen->payload, why);
+}
+
+/* Reads all payloads as they lie. The rows that are left then have none. */
+static enum shoal_err ask_many(struct evaluation *e, struct row_set *open, struct errbuf *why)
+{
+    e->unasked = open;
+    enum shoal_err rc = state_payloads_each(e->view->state, e->view->txn, ask_payload, e, why);
+    rc = rc == SHOAL_OK ? ask_few(e, open, why) : rc;
+    e->unasked = NULL;
+    return rc;
 }
 
 /* Enlarges a sample of the rows that may match, until it has enough matches or costs too much. */

@@ -165,7 +165,7 @@ static enum shoal_err next_candidate(struct filter_walk *w, struct state_seen *o
     if (rc != SHOAL_OK || !w->payloads) {
         return rc;
     }
-    return state_payload_get(w->state, w->txn, &out->id, &out->payload, why);
+    return state_payload_of(w->state, w->txn, &out->id, out->point.row, &out->payload, why);
 }
 
 /* Among few candidates, only these get their payloads. */
@@ -183,7 +183,7 @@ static enum shoal_err next_point(struct filter_walk *w, struct state_seen *out, 
     if (!w->payloads || !rows_has(&w->found.maybe, out->point.row)) {
         return SHOAL_OK;
     }
-    return state_payload_get(w->state, w->txn, &out->id, &out->payload, why);
+    return state_payload_of(w->state, w->txn, &out->id, out->point.row, &out->payload, why);
 }
 
 enum shoal_err filter_walk_next(struct filter_walk *w, struct state_seen *out, struct errbuf *why)

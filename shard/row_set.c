@@ -80,6 +80,14 @@ void row_set_add(struct row_set *set, const struct row_place *place)
     set->len += added;
 }
 
+void row_set_remove(struct row_set *set, const struct row_place *place)
+{
+    struct row_set_part *part = part_of(set, place);
+    part->bits[place->at / 8] &= (uint8_t) ~(1U << (place->at % 8));
+    part->len--;
+    set->len--;
+}
+
 bool row_set_has(const struct row_set *set, const struct row_place *place)
 {
     return (part_of(set, place)->bits[place->at / 8] >> (place->at % 8) & 1) != 0;

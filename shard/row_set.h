@@ -53,6 +53,7 @@ SHOAL_MUST_CHECK enum shoal_err row_set_make(struct row_set *set, const struct g
 void row_set_fill(struct row_set *set, const struct generation *g, const struct rows *rows);
 /* Adds the row at a place that generation_find returned for the same generation. */
 void row_set_add(struct row_set *set, const struct row_place *place);
+void row_set_remove(struct row_set *set, const struct row_place *place); /* It is in the set. */
 
 /* The row numbers of the set, in the arena. SHOAL_ENOMEM. */
 SHOAL_MUST_CHECK enum shoal_err row_set_numbers(const struct row_set *set,

@@ -13,6 +13,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "shard/log/log_store.h"
+#include "shard/payload_converter.h"
 #include "shard/shard_divergence.h"
 #include "shard/shard_fill.h"
 #include "shard/shard_private.h"
@@ -208,7 +209,8 @@ static enum shoal_err open_state(struct shard *s, bool offline, struct errbuf *w
                                         .map_bytes = s->config.map_bytes,
                                         .map_bytes_max = s->config.map_bytes_max,
                                         .clock = s->config.clock,
-                                        .reserve = s->config.reserve };
+                                        .reserve = s->config.reserve,
+                                        .is_for_earlier = payload_converter_waits(s) };
     rc = state_open(&state, &s->config.schema, &meta, &s->state, why);
     if (rc != SHOAL_OK) {
         return rc;
@@ -309,6 +311,7 @@ static enum shoal_err open_all(struct shard *s, bool offline, struct errbuf *why
     shard__count_disk(s);
     builder_wake(&s->builder);
     shard__attachments_open(s);
+    TRY(payload_converter_start(s, why));
     return shard__scrub_start(s, why);
 }
 
@@ -377,6 +380,7 @@ void shard_close(struct shard *s)
     }
     pacer_stop(&s->pacer);
     job_stop(&s->filler);
+    job_stop(&s->converter);
     builder_stop(&s->builder);
     word_upkeep_stop(s);
     recall_sampler_stop(&s->sampler);

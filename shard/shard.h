@@ -91,6 +91,9 @@ struct shard_config {
     uint64_t log_bytes_keep; /* the log is cut when it holds more of this shard; 0: 64 MiB */
     uint32_t flush_ms;       /* Small writes reach state.mdb so much later at most. 0: 30 s */
     uint32_t fill_rows;      /* of one piece of a new payload index (shard_fill.h); 0: 4,096 */
+    /* Whether a process of the last release may have to read the shard or a copy. NULL: none. */
+    bool (*has_earlier_peers)(void *arg);
+    void *peers_arg;
 };
 
 /* Opens or creates a shard, and replays its log. Does not read whole segments. SHOAL_ECORRUPT names
@@ -213,6 +216,13 @@ SHOAL_MUST_CHECK enum shoal_err shard_search(struct shard *s, const struct shard
 SHOAL_MUST_CHECK enum shoal_err shard_fetch(struct shard *s, const struct point_id *ids, size_t len,
                                             const struct shard_fetch *what, struct arena *arena,
                                             struct shard_record *records, struct errbuf *why);
+
+/* The same for points that a search of this shard has found at these rows, which spares the lookup
+ * of their ids. A row may be 0 or outdated, and `rows` may be NULL. */
+SHOAL_MUST_CHECK enum shoal_err shard_fetch_at(struct shard *s, const struct point_id *ids,
+                                               const uint64_t *rows, size_t len,
+                                               const struct shard_fetch *what, struct arena *arena,
+                                               struct shard_record *records, struct errbuf *why);
 
 /* Fetches the points of hits. A hit that was deleted since the search, or no longer matches the
  * filter, is removed from both lists; *len is how many are left. */

@@ -76,8 +76,8 @@ static enum shoal_err answer_fetch(struct answering a)
         return SHOAL_ENOMEM;
     }
     a.out->records = records;
-    enum shoal_err rc = shard_fetch(a.shard, a.q->fetch.ids, len, &a.q->what, a.arena, records,
-                                    &a.out->why);
+    enum shoal_err rc = shard_fetch_at(a.shard, a.q->fetch.ids, a.q->fetch.rows, len, &a.q->what,
+                                       a.arena, records, &a.out->why);
     for (size_t i = 0; i < len && rc == SHOAL_OK; i++) {
         if (records[i].found) {
             records[a.out->len++] = records[i];

@@ -110,7 +110,7 @@ static enum shoal_err unindex(struct applying *a, const struct point_id *id, uin
                               struct errbuf *why)
 {
     struct slice old;
-    enum shoal_err rc = state_payload_get(a->s->state, a->txn, id, &old, why);
+    enum shoal_err rc = state_payload_of(a->s->state, a->txn, id, row, &old, why);
     return rc == SHOAL_OK ? field_index_remove(&a->fields, row, old, why) : rc;
 }
 
@@ -119,7 +119,7 @@ static enum shoal_err reindex(struct applying *a, const struct point_id *id, uin
                               struct errbuf *why)
 {
     struct slice now;
-    enum shoal_err rc = state_payload_get(a->s->state, a->txn, id, &now, why);
+    enum shoal_err rc = state_payload_of(a->s->state, a->txn, id, row, &now, why);
     return rc == SHOAL_OK ? field_index_add(&a->fields, row, now, why) : rc;
 }
 
@@ -153,6 +153,7 @@ static enum shoal_err upsert_point(struct applying *a, const struct op *op, uint
     if (rc != SHOAL_OK && rc != SHOAL_ENOTFOUND) {
         return rc;
     }
+    const uint64_t old_row = p.row;
     if (rc == SHOAL_OK) { /* it replaces another version */
         TRY(keep_readers(a, op, id, &payload, &kept, why));
         rc = kill_row(a, p.row, true, why);
@@ -174,11 +175,7 @@ static enum shoal_err upsert_point(struct applying *a, const struct op *op, uint
     if (rc != SHOAL_OK) {
         return rc;
     }
-    rc = state_point_put(state, a->txn, id, &p, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    rc = state_payload_put(state, a->txn, id, payload, why);
+    rc = state_point_put(state, a->txn, &(struct state_seen){ *id, p, payload }, old_row, why);
     return rc == SHOAL_OK ? field_index_add(&a->fields, p.row, payload, why) : rc;
 }
 
@@ -265,11 +262,7 @@ static enum shoal_err delete_point(struct applying *a, const struct point_id *id
         return rc;
     }
     rc = state_attachment_put(state, a->txn, id, slice_make(NULL, 0), why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    rc = state_payload_put(state, a->txn, id, slice_make(NULL, 0), why);
-    return rc == SHOAL_OK ? state_point_delete(state, a->txn, id, why) : rc;
+    return rc == SHOAL_OK ? state_point_delete(state, a->txn, id, p.row, why) : rc;
 }
 
 static enum shoal_err delete_points(struct applying *a, const struct op *op, struct errbuf *why)
@@ -426,7 +419,7 @@ static enum shoal_err change_payload(struct applying *a, const struct op *op,
         return rc;
     }
     if (payload_edit_reads(edit)) {
-        rc = state_payload_get(state, a->txn, id, &text, why);
+        rc = state_payload_of(state, a->txn, id, p.row, &text, why);
         if (rc != SHOAL_OK) {
             return rc;
         }
@@ -441,18 +434,15 @@ static enum shoal_err change_payload(struct applying *a, const struct op *op,
     if (rc != SHOAL_OK) {
         return rc;
     }
-    rc = state_payload_put(state, a->txn, id, text, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
+    const uint64_t old_row = p.row;
     if (moves) {
         rc = move_point(a, op, i, id, &p, why);
         if (rc != SHOAL_OK) {
             return rc;
         }
     }
-    rc = reindex(a, id, p.row, why);
-    return rc == SHOAL_OK ? state_point_put(state, a->txn, id, &p, why) : rc;
+    rc = state_point_put(state, a->txn, &(struct state_seen){ *id, p, text }, old_row, why);
+    return rc == SHOAL_OK ? reindex(a, id, p.row, why) : rc;
 }
 
 static enum shoal_err change_payloads(struct applying *a, const struct op *op, struct errbuf *why)
@@ -501,6 +491,20 @@ static enum shoal_err attach(struct applying *a, const struct op *op, struct err
 
 /* --- vectors ---------------------------------------------------------------------------------- */
 
+/* Stores a point that has a new row, with the payload of its old one. */
+static enum shoal_err move_payload(struct applying *a, const struct point_id *id, uint64_t old_row,
+                                   const struct state_point *p, struct errbuf *why)
+{
+    SCOPED(buf_release) struct buf copy = buf_make(SCRATCH_BYTES_MAX);
+    struct state_seen now = { .id = *id, .point = *p };
+    TRY(state_payload_of(a->s->state, a->txn, id, old_row, &now.payload, why));
+    TRY_PREFIX(buf_append_slice(&copy, now.payload), why, "a copy of a payload");
+    now.payload = buf_slice(&copy);
+    TRY(field_index_remove(&a->fields, old_row, now.payload, why));
+    TRY(state_point_put(a->s->state, a->txn, &now, old_row, why));
+    return field_index_add(&a->fields, p->row, now.payload, why);
+}
+
 static enum shoal_err change_point(struct applying *a, const struct op *op, size_t i,
                                    const struct point_id *id, struct errbuf *why)
 {
@@ -517,15 +521,7 @@ static enum shoal_err change_point(struct applying *a, const struct op *op, size
     count_change(a, p.version);
     p.version = a->index;
     rc = move_point(a, op, i, id, &p, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    rc = unindex(a, id, old_row, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    rc = reindex(a, id, p.row, why);
-    return rc == SHOAL_OK ? state_point_put(a->s->state, a->txn, id, &p, why) : rc;
+    return rc == SHOAL_OK ? move_payload(a, id, old_row, &p, why) : rc;
 }
 
 static enum shoal_err change_vectors(struct applying *a, const struct op *op, struct errbuf *why)

@@ -63,6 +63,7 @@ void shard_cancel_builds(struct shard *s)
     pacer_stop(&s->pacer);
     builder_cancel(&s->builder);
     job_cancel(&s->filler);
+    job_cancel(&s->converter);
     atomic_store(&s->interrupts_erasure, true);
 }
 

@@ -24,7 +24,7 @@ enum shoal_err shard__is_met(struct shard_test *t, const struct point_id *id,
     }
     struct slice payload = t->payload;
     if (payload.len == 0 && filter_needs_payload(t->filter)) {
-        enum shoal_err rc = state_payload_get(t->state, t->txn, id, &payload, why);
+        enum shoal_err rc = state_payload_of(t->state, t->txn, id, p->row, &payload, why);
         if (rc != SHOAL_OK) {
             return rc;
         }

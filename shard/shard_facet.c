@@ -101,12 +101,11 @@ static enum shoal_err read_long(struct counting *c, struct slice *out, struct er
 {
     struct text_search l = { .c = c, .out = out, .why = why };
     struct row_place place;
-    struct point_id id;
-    if (!generation_find(c->view.g, c->row, &place) ||
-        generation_id(c->view.g, &place, &id) != SHOAL_OK) {
+    if (!generation_find(c->view.g, c->row, &place)) {
         return damaged(why);
     }
-    const enum shoal_err rc = shard__view_values(&c->view, &id, &c->field.path, see_value, &l, why);
+    const enum shoal_err rc = shard__view_values(&c->view, c->row, &c->field.path, see_value, &l,
+                                                 why);
     if (rc != SHOAL_OK) {
         return rc;
     }

@@ -176,11 +176,11 @@ static bool see_value(void *arg, struct json_value v)
     return true;
 }
 
-static enum shoal_err offer_shared(struct point_order *o, const struct point_id *id,
+static enum shoal_err offer_shared(struct point_order *o, const struct point_id *id, uint64_t row,
                                    struct errbuf *why)
 {
     struct sharing s = { .o = o, .entry = { .id = *id } };
-    return shard__view_values(&o->reading.view, id, &o->field.path, see_value, &s, why);
+    return shard__view_values(&o->reading.view, row, &o->field.path, see_value, &s, why);
 }
 
 static enum shoal_err see_pair(void *arg, uint64_t code, uint64_t row, bool *enough,
@@ -207,7 +207,7 @@ static enum shoal_err see_pair(void *arg, uint64_t code, uint64_t row, bool *eno
     }
     o->code = code;
     if (!decode(&o->field, code, &e.value)) {
-        return offer_shared(o, &e.id, why);
+        return offer_shared(o, &e.id, row, why);
     }
     offer(o, &e);
     return SHOAL_OK;
@@ -240,15 +240,12 @@ static void see_row(void *arg, uint64_t row)
     struct payload_codes *f = arg;
     const struct shard_view *v = &f->o->reading.view;
     struct row_place place;
-    struct point_id id;
     bool enough;
     if (f->rc != SHOAL_OK || !generation_find(v->g, row, &place)) {
         return;
     }
     f->codes.len = 0;
-    f->rc = generation_id(v->g, &place, &id) != SHOAL_OK
-                ? err_set(f->why, SHOAL_ECORRUPT, "an id of a segment is damaged")
-                : shard__view_values(v, &id, NULL, see_payload, f, f->why);
+    f->rc = shard__view_values(v, row, NULL, see_payload, f, f->why);
     f->rc = f->codes.failed != SHOAL_OK ? no_memory(f->why) : f->rc;
     uint64_t *codes = (void *)f->codes.data;
     const size_t len = f->codes.len / sizeof(*codes);

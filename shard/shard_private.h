@@ -136,6 +136,7 @@ struct shard {
     struct attachment_upkeep attachments;
     struct shard_overlay overlay;
     struct job filler;       /* of payload indexes */
+    struct job converter;    /* of old payloads (payload_converter.h) */
     atomic_bool batch_waits; /* for `writer` */
     struct recall_sampler sampler;
     struct effort_feedback feedback; /* the sampler's job adds to it */

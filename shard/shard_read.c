@@ -138,7 +138,7 @@ enum shoal_err shard__fetch_one(const struct shard_reading *r, const struct poin
         return rc == SHOAL_ENOTFOUND ? SHOAL_OK : rc;
     }
     if (r->what.with_payload) {
-        rc = state_payload_get(r->view.state, r->view.txn, id, &seen.payload, why);
+        rc = state_payload_of(r->view.state, r->view.txn, id, seen.point.row, &seen.payload, why);
         if (rc != SHOAL_OK) {
             return rc;
         }
@@ -149,10 +149,38 @@ enum shoal_err shard__fetch_one(const struct shard_reading *r, const struct poin
 /* What is to be fetched: either points by their ids, or hits. */
 struct fetch_list {
     const struct point_id *ids; /* NULL: hits */
+    const uint64_t *rows;       /* of the ids, or NULL */
     struct shard_hit *hits;
     size_t len;
     size_t payload_bytes; /* so far */
 };
+
+static const struct point_id *id_at(const struct fetch_list *w, size_t i)
+{
+    return w->ids != NULL ? &w->ids[i] : &w->hits[i].id;
+}
+
+static uint64_t row_at(const struct fetch_list *w, size_t i)
+{
+    return w->ids == NULL ? w->hits[i].row : w->rows != NULL ? w->rows[i] : 0;
+}
+
+/* A point whose row has its record needs no lookup by id. Without payloads, that is the cheaper. */
+static enum shoal_err find_batch(const struct shard_reading *r, const struct fetch_list *w,
+                                 size_t first, struct state_batch *b, struct errbuf *why)
+{
+    uint64_t rows[STATE_BATCH_MAX] = { 0 };
+    for (b->len = 0; first + b->len < w->len && b->len < STATE_BATCH_MAX; b->len++) {
+        rows[b->len] = r->what.with_payload ? row_at(w, first + b->len) : 0;
+    }
+    TRY(state_batch_records(r->view.state, r->view.txn, rows, b, why));
+    for (size_t i = 0; i < b->len; i++) {
+        const struct point_id *id = id_at(w, first + i);
+        b->found[i] = b->found[i] && point_id_compare(&b->seen[i].id, id) == 0;
+        b->seen[i].id = *id;
+    }
+    return state_batch_get(r->view.state, r->view.txn, b, r->what.with_payload, why);
+}
 
 /* The points from `first` on, as many as a batch takes. */
 static enum shoal_err fetch_batch(const struct shard_reading *r, struct fetch_list *w, size_t first,
@@ -160,10 +188,7 @@ static enum shoal_err fetch_batch(const struct shard_reading *r, struct fetch_li
                                   struct errbuf *why)
 {
     struct state_batch b;
-    for (b.len = 0; first + b.len < w->len && b.len < STATE_BATCH_MAX; b.len++) {
-        b.seen[b.len].id = w->ids != NULL ? w->ids[first + b.len] : w->hits[first + b.len].id;
-    }
-    enum shoal_err rc = state_batch_get(r->view.state, r->view.txn, &b, r->what.with_payload, why);
+    enum shoal_err rc = find_batch(r, w, first, &b, why);
     for (size_t i = 0; i < b.len && rc == SHOAL_OK; i++) {
         const struct state_seen *seen = &b.seen[i];
         bool met = b.found[i] && !generation_hides(r->view.g, seen->point.row);
@@ -225,7 +250,14 @@ enum shoal_err shard_fetch(struct shard *s, const struct point_id *ids, size_t l
                            const struct shard_fetch *what, struct arena *arena,
                            struct shard_record *records, struct errbuf *why)
 {
-    struct fetch_list w = { .ids = ids, .len = len };
+    return shard_fetch_at(s, ids, NULL, len, what, arena, records, why);
+}
+
+enum shoal_err shard_fetch_at(struct shard *s, const struct point_id *ids, const uint64_t *rows,
+                              size_t len, const struct shard_fetch *what, struct arena *arena,
+                              struct shard_record *records, struct errbuf *why)
+{
+    struct fetch_list w = { .ids = ids, .rows = rows, .len = len };
     return fetch(s, &w, what, arena, records, why);
 }
 

@@ -241,13 +241,13 @@ enum shoal_err shard__field(const struct shard_view *v, struct slice path, struc
                : rc;
 }
 
-enum shoal_err shard__view_values(const struct shard_view *v, const struct point_id *id,
+enum shoal_err shard__view_values(const struct shard_view *v, uint64_t row,
                                   const struct json_path *path, json_path_found *found, void *arg,
                                   struct errbuf *why)
 {
     struct slice payload;
     struct json_doc *doc = NULL;
-    enum shoal_err rc = state_payload_get(v->state, v->txn, id, &payload, why);
+    enum shoal_err rc = state_payload_at(v->state, v->txn, v->g, row, &payload, why);
     if (rc != SHOAL_OK || payload.len == 0) {
         return rc;
     }

@@ -178,9 +178,8 @@ enum shoal_err shard__fetch_one(const struct shard_reading *r, const struct poin
 enum shoal_err shard__count(struct shard *s, const struct filter *filter, uint64_t *out,
                             struct errbuf *why);
 
-/* Calls `found` with the values that a point's stored payload has at the path; NULL: with all of
- * it. */
-enum shoal_err shard__view_values(const struct shard_view *v, const struct point_id *id,
+/* Calls `found` with the values that a row's payload has at the path; NULL: with all of it. */
+enum shoal_err shard__view_values(const struct shard_view *v, uint64_t row,
                                   const struct json_path *path, json_path_found *found, void *arg,
                                   struct errbuf *why);
 

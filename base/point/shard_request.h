@@ -130,6 +130,7 @@ struct shard_query {
 struct shard_hit {
     struct point_id id;
     uint64_t version;
+    uint64_t row; /* where its shard has found it; 0: not known, as after a message */
     float score;
     uint16_t shard; /* set by the coordinator: the shard's place in the collection */
 };
@@ -376,6 +377,7 @@ struct shard_request {
         struct {
             const struct point_id *ids;
             size_t len;
+            const uint64_t *rows; /* as in struct shard_hit; in no message; may be NULL */
         } fetch;
         struct shard_scroll scroll;
         struct shard_order order;

@@ -192,12 +192,13 @@ static enum shoal_err check_node(struct plan_run *run, struct plan_step *step)
 
 /* --- the root's records ----------------------------------------------------------------------- */
 
-static enum shoal_err ask_for_records(struct plan_run *run, const struct query_answer *out)
+static enum shoal_err ask_for_records(struct plan_run *run, const struct shard_hit *hits,
+                                      size_t len)
 {
     struct query_points points;
-    TRY(query__points_room(run->ctx, out->len, &points));
-    for (size_t i = 0; i < out->len; i++) {
-        query__points_add(&points, &out->hits[i].id, out->hits[i].version, out->hits[i].shard);
+    TRY(query__points_room(run->ctx, len, &points));
+    for (size_t i = 0; i < len; i++) {
+        query__points_add_hit(&points, &hits[i]);
     }
     struct shard_fetch what = run->plan->what;
     what.filter = run->filter;
@@ -256,7 +257,8 @@ static enum shoal_err answer_with(struct plan_run *run, struct query_answer *out
         }
     }
     const bool missing = plan__wants_records(&run->plan->what) && root->records == NULL;
-    return missing && out->len > 0 ? ask_for_records(run, out) : SHOAL_OK;
+    return missing && out->len > 0 ? ask_for_records(run, root->hits + skipped, out->len)
+                                   : SHOAL_OK;
 }
 
 /* What the shards did for the first ask of all. */

@@ -233,7 +233,7 @@ static enum shoal_err diversify(struct plan_run *run, struct plan_step *step)
         return SHOAL_ENOMEM;
     }
     for (size_t i = 0; i < step->len; i++) {
-        query__points_add(&points, &step->hits[i].id, step->hits[i].version, step->hits[i].shard);
+        query__points_add_hit(&points, &step->hits[i]);
     }
     memcpy(query, step->unscaled, size);
     space_normalize(space, query, step->by.vector_len);

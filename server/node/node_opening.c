@@ -1,6 +1,7 @@
 /* Opening a shard: by whoever asks for it first, or by the node's keeper (node_keeper.c). */
 #include "base/log.h"
 #include "base/mem.h"
+#include "server/directory/directory_version.h"
 #include "server/node/diverged_replica.h"
 #include "server/node/lost_replica.h"
 #include "server/node/node_descriptors.h"
@@ -37,6 +38,11 @@ enum shoal_err node__shard_dir(const struct node *n, uint64_t id, char out[DISK_
     return node_path(out, why, "%s/shards/%" PRIu64, n->config.dir, id);
 }
 
+static bool has_earlier_peers(void *directory)
+{
+    return directory_version(directory) < CLUSTER_0_7;
+}
+
 struct shard_config node__shard_config(const struct node *n, const struct node_shard *h,
                                        const struct catalog_collection *of, const char *dir)
 {
@@ -57,6 +63,8 @@ struct shard_config node__shard_config(const struct node *n, const struct node_s
         .rand = n->config.rand,
         .metrics = n->config.metrics,
         .collection = of->name,
+        .has_earlier_peers = has_earlier_peers,
+        .peers_arg = n->config.directory,
     };
 }
 

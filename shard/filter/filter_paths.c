@@ -147,16 +147,12 @@ static void ask_row(void *arg, uint64_t row)
     struct closed_rows *c = arg;
     const struct lookup *l = c->lookup;
     struct row_place place;
-    struct point_id id;
     struct slice payload;
     struct json_doc *doc = NULL;
     if (c->rc != SHOAL_OK || !generation_find(l->g, row, &place)) {
         return;
     }
-    c->rc = generation_id(l->g, &place, &id);
-    if (c->rc == SHOAL_OK) {
-        c->rc = state_payload_get(l->postings.state, l->postings.txn, &id, &payload, NULL);
-    }
+    c->rc = state_payload_at(l->postings.state, l->postings.txn, l->g, row, &payload, NULL);
     c->rc = c->rc == SHOAL_OK ? json_parse(payload, &doc, NULL) : c->rc;
     if (c->rc != SHOAL_OK) {
         return;

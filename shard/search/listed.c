@@ -107,7 +107,7 @@ static enum shoal_err push_formula(struct search_step *step, const struct formul
     SCOPED(json_free) struct json_doc *doc = NULL;
     struct json_value root;
     if (step->plan->reads_payloads) {
-        TRY(state_payload_get(s->view.state, s->view.txn, &q->ids[i], &payload, why));
+        TRY(state_payload_of(s->view.state, s->view.txn, &q->ids[i], p->row, &payload, why));
     }
     if (payload.len > 0) {
         const enum shoal_err rc = json_parse(payload, &doc, why);

@@ -214,10 +214,8 @@ static enum shoal_err judge_rows(struct search_step *step, const struct judges *
     *accepted = 0;
     for (size_t i = 0; i < len && !has_enough(s->q, by->groups, *accepted); i++) {
         if (i % STATE_BATCH_MAX == 0) {
-            TRY(search__name_rows(s, hits + i, len - i, &batch, why));
-            if (reads_payloads) {
-                TRY(state_batch_payloads(shard__state(s->shard), by->txn, &batch, why));
-            }
+            TRY(reads_payloads ? search__read_rows(s, by->txn, hits + i, len - i, &batch, why)
+                               : search__name_rows(s, hits + i, len - i, &batch, why));
         }
         const struct row_place place = search_place(hits[i].row);
         bool is_accepted = false;

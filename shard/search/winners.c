@@ -20,20 +20,45 @@ static enum shoal_err check_gone(const struct search_scope *s, struct store_txn 
     return err_set(why, SHOAL_ECORRUPT, "state.mdb: point %s has a row and is not there", text);
 }
 
+static enum shoal_err name_row(const struct search_scope *s, const struct scan_hit *row,
+                               struct state_seen *out, struct errbuf *why)
+{
+    const struct row_place place = search_place(row->row);
+    out->payload = slice_make(NULL, 0);
+    const enum shoal_err rc = generation_id(s->g, &place, &out->id);
+    if (rc != SHOAL_OK) {
+        const struct segment *segment = s->g->segments[place.segment].segment;
+        return err_set(why, rc, "segment %" PRIu64 ": the id of row %" PRIu32 " is damaged",
+                       segment_info(segment)->id, place.at);
+    }
+    return SHOAL_OK;
+}
+
 enum shoal_err search__name_rows(const struct search_scope *s, const struct scan_hit *rows,
                                  size_t len, struct state_batch *b, struct errbuf *why)
 {
     for (b->len = 0; b->len < len && b->len < STATE_BATCH_MAX; b->len++) {
-        const struct row_place place = search_place(rows[b->len].row);
-        b->seen[b->len].payload = slice_make(NULL, 0);
-        const enum shoal_err rc = generation_id(s->g, &place, &b->seen[b->len].id);
-        if (rc != SHOAL_OK) {
-            const struct segment *segment = s->g->segments[place.segment].segment;
-            return err_set(why, rc, "segment %" PRIu64 ": the id of row %" PRIu32 " is damaged",
-                           segment_info(segment)->id, place.at);
-        }
+        b->found[b->len] = false;
+        TRY(name_row(s, &rows[b->len], &b->seen[b->len], why));
     }
     return SHOAL_OK;
+}
+
+/* A row has no record if its point has no payload, or has left it since the scope was opened. */
+enum shoal_err search__read_rows(const struct search_scope *s, struct store_txn *txn,
+                                 const struct scan_hit *rows, size_t len, struct state_batch *b,
+                                 struct errbuf *why)
+{
+    uint64_t numbers[STATE_BATCH_MAX] = { 0 };
+    for (b->len = 0; b->len < len && b->len < STATE_BATCH_MAX; b->len++) {
+        const struct row_place place = search_place(rows[b->len].row);
+        numbers[b->len] = generation_row(s->g, &place);
+    }
+    TRY(state_batch_records(shard__state(s->shard), txn, numbers, b, why));
+    for (size_t i = 0; i < b->len; i++) {
+        TRY(b->found[i] ? SHOAL_OK : name_row(s, &rows[i], &b->seen[i], why));
+    }
+    return state_batch_get(shard__state(s->shard), txn, b, true, why);
 }
 
 /* The points as they are by now: some may be gone, or changed so that they do not match any more.
@@ -66,6 +91,7 @@ static enum shoal_err take_points(const struct search_scope *s, const struct sca
         }
         if (met) {
             hits[*n_out].id = seen->id;
+            hits[*n_out].row = seen->point.row;
             hits[*n_out].score = rows[i].score;
             hits[(*n_out)++].version = seen->point.version;
         }

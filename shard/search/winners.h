@@ -16,6 +16,11 @@ void search__read_ahead(const struct search_scope *s, const struct scan_hit *row
 SHOAL_MUST_CHECK enum shoal_err search__name_rows(const struct search_scope *s,
                                                   const struct scan_hit *rows, size_t len,
                                                   struct state_batch *b, struct errbuf *why);
+/* Fills a batch with their points and payloads instead, as the transaction has them. */
+SHOAL_MUST_CHECK enum shoal_err search__read_rows(const struct search_scope *s,
+                                                  struct store_txn *txn,
+                                                  const struct scan_hit *rows, size_t len,
+                                                  struct state_batch *b, struct errbuf *why);
 /* The points of the step's first `len` rows, without those that were deleted meanwhile or no longer
  * match. */
 SHOAL_MUST_CHECK enum shoal_err search__take_winners(const struct search_step *step, size_t len,

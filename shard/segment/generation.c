@@ -203,6 +203,17 @@ bool generation_is_on_disk(const struct generation *g, uint32_t space)
     return false;
 }
 
+uint64_t generation_row(const struct generation *g, const struct row_place *place)
+{
+    if (place->segment == SIZE_MAX) {
+        return generation_chunk_row(g, place->chunk) + place->at;
+    }
+    const struct segment *segment = g->segments[place->segment].segment;
+    const struct segment_manifest *m = segment_info(segment);
+    return m->row_end - m->row_begin == m->rows ? m->row_begin + place->at
+                                                : segment_rows(segment)[place->at];
+}
+
 enum shoal_err generation_id(const struct generation *g, const struct row_place *place,
                              struct point_id *out)
 {

@@ -136,6 +136,8 @@ SHOAL_MUST_CHECK enum shoal_err generation_drop_growing(struct generation *g, ui
 
 /* False when the row is not alive. */
 bool generation_find(const struct generation *g, uint64_t row, struct row_place *place);
+/* The reverse: the number of the row at a place. */
+uint64_t generation_row(const struct generation *g, const struct row_place *place);
 /* The vectors at a place that generation_find returned, packed as they are stored there. */
 void generation_vectors(const struct generation *g, const struct row_place *place,
                         struct vectors *out);

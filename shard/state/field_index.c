@@ -203,13 +203,11 @@ static enum shoal_err fill(struct field_index *x, struct field *f, uint32_t rows
     f->unfilled = min_u64(f->unfilled, x->g->next_row);
     for (int64_t left = (int64_t)rows * DEAD_PER_ROW; left > 0 && f->unfilled > 1; left--) {
         struct row_place place;
-        struct point_id id;
         struct slice payload;
         if (!generation_find(x->g, --f->unfilled, &place)) {
             continue;
         }
-        TRY_PREFIX(generation_id(x->g, &place, &id), why, "the id of a row");
-        TRY(state_payload_get(x->state, x->txn, &id, &payload, why));
+        TRY(state_payload_at(x->state, x->txn, x->g, f->unfilled, &payload, why));
         TRY(change_fields(x, f, 1, f->unfilled, payload, true, why));
         left -= DEAD_PER_ROW - 1;
         TRY(x->changes.len >= CHANGES_MAX ? field_index_flush(x, why) : SHOAL_OK);

@@ -4,7 +4,7 @@
 #include "base/disk.h"
 #include "base/hash.h"
 #include "base/mem.h"
-#include "shard/state/payload.h"
+#include "shard/state/migrate/old_payloads.h"
 #include "shard/state/postings.h"
 #include "shard/state/state_tables.h"
 
@@ -22,7 +22,6 @@
 #define SPACE_HEAD_LEN 28
 #define SCHEMA_SPACE_LEN (SPACE_HEAD_LEN + SPACE_NAME_MAX)
 #define SCHEMA_LEN_MAX (SCHEMA_HEAD_LEN + SPACES_MAX * SCHEMA_SPACE_LEN)
-#define POINT_LEN 20
 
 static const char *const names[STATE_TABLES_LEN] = {
     [STATE_META] = "meta",         [STATE_POINTS] = "points",     [STATE_ROWS] = "rows",
@@ -174,7 +173,7 @@ enum shoal_err state_meta_put(const struct state *s, struct store_txn *txn,
     assert(m->growing_begin <= m->next_row && m->points <= m->next_row);
     const struct slice key = SLICE_LIT(STATE_COUNTERS_KEY);
     uint8_t b[STATE_COUNTERS_LEN] = { 0 };
-    bytes_put_le32(b, STATE_FORMAT);
+    bytes_put_le32(b, old_payloads_format(s));
     bytes_put_le32(b + 4, m->unerased_s);
     bytes_put_le64(b + 8, m->applied);
     bytes_put_le64(b + 16, m->next_row);
@@ -363,10 +362,12 @@ static enum shoal_err check_room(const char *path, struct errbuf *why)
 
 /* Made aside, with its tables and first records, a file takes one sync; made in its place it would
  * take one for each step. */
-static enum shoal_err make_file(const char *path, const struct schema *schema, struct errbuf *why)
+static enum shoal_err make_file(const struct state_config *c, const struct schema *schema,
+                                struct errbuf *why)
 {
+    const char *path = c->path;
     char aside[DISK_PATH_MAX];
-    struct state s = { .store = NULL };
+    struct state s = { .keeps_old_form = c->is_for_earlier };
     if (snprintf(aside, sizeof(aside), "%s.tmp", path) >= (int)sizeof(aside)) {
         return err_set(why, SHOAL_ETOOBIG, "the path of %s is too long", path);
     }
@@ -418,7 +419,7 @@ static enum shoal_err read_meta(struct state *s, const struct schema *asked, str
     }
     const bool fits = stored.version == asked->version ? schema_equal(&stored, asked)
                                                        : schema_fits(&stored, asked);
-    rc = fits ? SHOAL_OK : schema_conflict(&stored, asked, why);
+    rc = fits ? old_payloads_look(s, txn, why) : schema_conflict(&stored, asked, why);
 done:
     store_read_end(txn);
     return rc;
@@ -443,7 +444,7 @@ enum shoal_err state_open(const struct state_config *c, const struct schema *sch
     };
     struct stat st;
     state__place_attachments(s, c->path);
-    enum shoal_err rc = stat(c->path, &st) != 0 || st.st_size == 0 ? make_file(c->path, schema, why)
+    enum shoal_err rc = stat(c->path, &st) != 0 || st.st_size == 0 ? make_file(c, schema, why)
                                                                    : SHOAL_OK;
     if (rc != SHOAL_OK) {
         goto fail;
@@ -458,6 +459,7 @@ enum shoal_err state_open(const struct state_config *c, const struct schema *sch
     }
     rc = read_meta(s, schema, meta, why);
     if (rc == SHOAL_ENOTFOUND) { /* made in its place, by an earlier version that was killed */
+        atomic_store(&s->keeps_old_form, c->is_for_earlier);
         rc = begin(s, schema, why);
         if (rc != SHOAL_OK) {
             goto fail;
@@ -485,207 +487,4 @@ void state_close(struct state *s)
 struct store *state_store(struct state *s)
 {
     return s->store;
-}
-
-/* --- points and payloads ---------------------------------------------------------------------- */
-
-static enum shoal_err point_from(struct slice v, struct state_point *out, struct errbuf *why)
-{
-    if (v.len != POINT_LEN) {
-        return damaged(why, STATE_POINTS);
-    }
-    *out = (struct state_point){ .row = bytes_get_le64(v.data),
-                                 .version = bytes_get_le64(v.data + 8),
-                                 .spaces = bytes_get_le32(v.data + 16) };
-    return SHOAL_OK;
-}
-
-enum shoal_err state_point_get(const struct state *s, struct store_txn *txn,
-                               const struct point_id *id, struct state_point *out,
-                               struct errbuf *why)
-{
-    struct state_key key = state__id_key(id);
-    struct slice v;
-    enum shoal_err rc = state__get(s, txn, STATE_POINTS, state__key(&key), &v, why);
-    return rc == SHOAL_OK ? point_from(v, out, why) : rc;
-}
-
-enum shoal_err state_point_put(const struct state *s, struct store_txn *txn,
-                               const struct point_id *id, const struct state_point *p,
-                               struct errbuf *why)
-{
-    struct state_key key = state__id_key(id);
-    uint8_t v[POINT_LEN];
-    bytes_put_le64(v, p->row);
-    bytes_put_le64(v + 8, p->version);
-    bytes_put_le32(v + 16, p->spaces);
-    return state__put(s, txn, STATE_POINTS, state__key(&key), slice_make(v, sizeof(v)), why);
-}
-
-enum shoal_err state_point_delete(const struct state *s, struct store_txn *txn,
-                                  const struct point_id *id, struct errbuf *why)
-{
-    struct state_key key = state__id_key(id);
-    return store_delete(txn, s->tables[STATE_POINTS], state__key(&key), why);
-}
-
-enum shoal_err state_payload_get(const struct state *s, struct store_txn *txn,
-                                 const struct point_id *id, struct slice *out, struct errbuf *why)
-{
-    struct state_key key = state__id_key(id);
-    enum shoal_err rc = state__get(s, txn, STATE_PAYLOADS, state__key(&key), out, why);
-    if (rc == SHOAL_ENOTFOUND) {
-        *out = slice_make(NULL, 0);
-        return SHOAL_OK;
-    }
-    return rc;
-}
-
-/* The opened values of the batch's points; NULL for the data of those that are absent. */
-static enum shoal_err get_batch(const struct state *s, struct store_txn *txn, enum state_table t,
-                                const struct state_batch *b, struct slice *values,
-                                struct errbuf *why)
-{
-    uint8_t bytes[STATE_BATCH_MAX][POINT_ID_KEY_MAX];
-    struct slice keys[STATE_BATCH_MAX] = { 0 };
-    assert(b->len <= STATE_BATCH_MAX);
-    for (size_t i = 0; i < b->len; i++) {
-        keys[i] = slice_make(bytes[i], point_id_key(&b->seen[i].id, bytes[i]));
-    }
-    const enum shoal_err rc = store_get_many(txn, s->tables[t], keys, b->len, values);
-    if (rc != SHOAL_OK) {
-        return err_set(why, rc, "state.mdb: %s cannot be read: %s", names[t], err_text(rc));
-    }
-    for (size_t i = 0; i < b->len; i++) {
-        TRY(values[i].data != NULL ? state__open(t, keys[i], values[i], &values[i], why)
-                                   : SHOAL_OK);
-    }
-    return SHOAL_OK;
-}
-
-enum shoal_err state_batch_get(const struct state *s, struct store_txn *txn, struct state_batch *b,
-                               bool payloads, struct errbuf *why)
-{
-    struct slice points[STATE_BATCH_MAX];
-    TRY(get_batch(s, txn, STATE_POINTS, b, points, why));
-    for (size_t i = 0; i < b->len; i++) {
-        b->found[i] = points[i].data != NULL;
-        b->seen[i].payload = slice_make(NULL, 0);
-        TRY(b->found[i] ? point_from(points[i], &b->seen[i].point, why) : SHOAL_OK);
-    }
-    return payloads ? state_batch_payloads(s, txn, b, why) : SHOAL_OK;
-}
-
-enum shoal_err state_batch_payloads(const struct state *s, struct store_txn *txn,
-                                    struct state_batch *b, struct errbuf *why)
-{
-    struct slice texts[STATE_BATCH_MAX];
-    TRY(get_batch(s, txn, STATE_PAYLOADS, b, texts, why));
-    for (size_t i = 0; i < b->len; i++) {
-        b->seen[i].payload = texts[i];
-    }
-    return SHOAL_OK;
-}
-
-enum shoal_err state_payload_count(const struct state *s, struct store_txn *txn, uint64_t *out)
-{
-    return store_count(txn, s->tables[STATE_PAYLOADS], out);
-}
-
-enum shoal_err state_payload_put(const struct state *s, struct store_txn *txn,
-                                 const struct point_id *id, struct slice text, struct errbuf *why)
-{
-    struct state_key key = state__id_key(id);
-    if (payload_is_none(text)) {
-        enum shoal_err rc = store_delete(txn, s->tables[STATE_PAYLOADS], state__key(&key), why);
-        return rc == SHOAL_ENOTFOUND ? SHOAL_OK : rc;
-    }
-    return state__put(s, txn, STATE_PAYLOADS, state__key(&key), text, why);
-}
-
-/* --- walking ---------------------------------------------------------------------------------- */
-
-enum shoal_err state_walk_begin(struct state_walk *w, const struct state *s, struct store_txn *txn,
-                                const struct point_id *from, bool payloads, struct errbuf *why)
-{
-    *w = (struct state_walk){ .state = s };
-    if (from != NULL) {
-        w->from = slice_make(w->from_key, point_id_key(from, w->from_key));
-    }
-    enum shoal_err rc = store_cursor_open(txn, s->tables[STATE_POINTS], &w->points, why);
-    if (rc != SHOAL_OK || !payloads) {
-        return rc;
-    }
-    rc = store_cursor_open(txn, s->tables[STATE_PAYLOADS], &w->payloads, why);
-    if (rc != SHOAL_OK) {
-        goto fail;
-    }
-    rc = store_cursor_seek(w->payloads, w->from, &w->payload_key, &w->payload_value);
-    if (rc == SHOAL_ENOTFOUND) {
-        w->payload_key = slice_make(NULL, 0);
-        rc = SHOAL_OK;
-    }
-    if (rc != SHOAL_OK) {
-        goto fail;
-    }
-    return SHOAL_OK;
-fail:
-    state_walk_end(w);
-    return rc;
-}
-
-void state_walk_end(struct state_walk *w)
-{
-    store_cursor_close(w->points);
-    store_cursor_close(w->payloads);
-    w->points = NULL;
-    w->payloads = NULL;
-}
-
-/* Both tables are in the same order, so the payload cursor only ever moves forward. */
-static enum shoal_err walk_payload(struct state_walk *w, struct slice key, struct slice *out,
-                                   struct errbuf *why)
-{
-    *out = slice_make(NULL, 0);
-    while (w->payload_key.len > 0 && slice_compare(w->payload_key, key) < 0) {
-        enum shoal_err rc = store_cursor_next(w->payloads, &w->payload_key, &w->payload_value);
-        if (rc == SHOAL_ENOTFOUND) {
-            w->payload_key = slice_make(NULL, 0);
-        } else if (rc != SHOAL_OK) {
-            return err_set(why, rc, "state.mdb: payloads cannot be read: %s", err_text(rc));
-        }
-    }
-    if (w->payload_key.len == 0 || !slice_equal(w->payload_key, key)) {
-        return SHOAL_OK;
-    }
-    return state__open(STATE_PAYLOADS, key, w->payload_value, out, why);
-}
-
-enum shoal_err state_walk_next(struct state_walk *w, struct state_seen *out, struct errbuf *why)
-{
-    struct slice key;
-    struct slice sealed;
-    struct slice v;
-    enum shoal_err rc = w->begun ? store_cursor_next(w->points, &key, &sealed)
-                                 : store_cursor_seek(w->points, w->from, &key, &sealed);
-    w->begun = true;
-    if (rc == SHOAL_ENOTFOUND) {
-        return rc;
-    }
-    if (rc != SHOAL_OK) {
-        return err_set(why, rc, "state.mdb: points cannot be read: %s", err_text(rc));
-    }
-    out->payload = slice_make(NULL, 0);
-    rc = state__open(STATE_POINTS, key, sealed, &v, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    rc = point_from(v, &out->point, why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
-    if (point_id_from_key(key.data, key.len, &out->id) != SHOAL_OK) {
-        return err_set(why, SHOAL_ECORRUPT, "state.mdb: a key of points is no id");
-    }
-    return w->payloads != NULL ? walk_payload(w, key, &out->payload, why) : SHOAL_OK;
 }

@@ -4,7 +4,7 @@
  *                the attachments of points (state_attachments.h)
  *     points     id key -> row number, version, the spaces in which it has a vector
  *     rows       row number (big-endian) -> id, vectors; growing rows only
- *     payloads   id key -> JSON text; points that have one
+ *     payloads   row number -> a record: id, version, spaces, JSON text; points that have a payload
  *     segments   segment id (big-endian) -> manifest
  *     dead       segment id, ordinal (both big-endian) -> nothing
  *     recall     segment id, space (both big-endian) -> its recall curve
@@ -75,6 +75,7 @@ struct state_config {
     size_t map_bytes_max;
     const struct clock *clock;     /* as in struct store_config */
     struct store_reserve *reserve; /* likewise */
+    bool is_for_earlier; /* A new file gets the last release's format (migrate/old_payloads.h). */
 };
 
 /* Opens the file, or creates it with this schema, and reads *meta. The file may have another
@@ -104,59 +105,79 @@ enum shoal_err state_closing_put(const struct state *s, struct store_txn *txn, u
 
 /* --- points and payloads ---------------------------------------------------------------------- */
 
-/* SHOAL_ENOTFOUND (without touching `why`), SHOAL_ECORRUPT. */
-enum shoal_err state_point_get(const struct state *s, struct store_txn *txn,
-                               const struct point_id *id, struct state_point *out,
-                               struct errbuf *why);
-enum shoal_err state_point_put(const struct state *s, struct store_txn *txn,
-                               const struct point_id *id, const struct state_point *p,
-                               struct errbuf *why);
-enum shoal_err state_point_delete(const struct state *s, struct store_txn *txn,
-                                  const struct point_id *id, struct errbuf *why);
-/* An empty slice when the point has no payload. */
-enum shoal_err state_payload_get(const struct state *s, struct store_txn *txn,
-                                 const struct point_id *id, struct slice *out, struct errbuf *why);
-/* An empty text or an empty object removes the payload. */
-enum shoal_err state_payload_put(const struct state *s, struct store_txn *txn,
-                                 const struct point_id *id, struct slice text, struct errbuf *why);
-
-/* The bytes of the pages and files that payloads and attachments fill, and the number of payloads.
- * SHOAL_EIO. */
-enum shoal_err state_payload_bytes(const struct state *s, struct store_txn *txn, uint64_t *out);
-enum shoal_err state_payload_count(const struct state *s, struct store_txn *txn, uint64_t *out);
-
-/* Goes through the points in the order of their ids, with or without payloads. */
-struct state_walk {
-    const struct state *state;
-    struct store_cursor *points;
-    struct store_cursor *payloads; /* NULL: not asked for */
-    struct slice payload_key;      /* the cursor's position; len 0: at the end */
-    struct slice payload_value;
-    bool begun;
-    struct slice from;
-    uint8_t from_key[POINT_ID_KEY_MAX];
-};
-
 struct state_seen {
     struct point_id id;
     struct state_point point;
     struct slice payload; /* empty: none, or not asked for */
 };
 
+/* SHOAL_ENOTFOUND (without touching `why`), SHOAL_ECORRUPT. */
+enum shoal_err state_point_get(const struct state *s, struct store_txn *txn,
+                               const struct point_id *id, struct state_point *out,
+                               struct errbuf *why);
+/* Writes a point with its payload, which must not be a slice of the transaction. An empty object
+ * is no payload. `row_before` is the row that the point has had, or 0 for a new point. The
+ * transaction calls state_meta_put afterwards. */
+enum shoal_err state_point_put(const struct state *s, struct store_txn *txn,
+                               const struct state_seen *now, uint64_t row_before,
+                               struct errbuf *why);
+/* Deletes its payload too. SHOAL_ENOTFOUND. */
+enum shoal_err state_point_delete(const struct state *s, struct store_txn *txn,
+                                  const struct point_id *id, uint64_t row, struct errbuf *why);
+
+/* These three give an empty slice when there is no payload. This one is for a point whose row is
+ * known in this transaction. */
+enum shoal_err state_payload_of(const struct state *s, struct store_txn *txn,
+                                const struct point_id *id, uint64_t row, struct slice *out,
+                                struct errbuf *why);
+/* For a row of the generation that agrees with the transaction. */
+enum shoal_err state_payload_at(const struct state *s, struct store_txn *txn,
+                                const struct generation *g, uint64_t row, struct slice *out,
+                                struct errbuf *why);
+/* For an id alone, which takes a second lookup. */
+enum shoal_err state_payload_get(const struct state *s, struct store_txn *txn,
+                                 const struct point_id *id, struct slice *out, struct errbuf *why);
+
+/* The bytes of the pages and files that payloads and attachments fill, and the number of payloads.
+ * SHOAL_EIO. */
+enum shoal_err state_payload_bytes(const struct state *s, struct store_txn *txn, uint64_t *out);
+enum shoal_err state_payload_count(const struct state *s, struct store_txn *txn, uint64_t *out);
+
+/* Calls `each` with the points that have a payload, in the order in which these are stored. */
+typedef enum shoal_err state_seen_fn(void *arg, const struct state_seen *seen, struct errbuf *why);
+enum shoal_err state_payloads_each(const struct state *s, struct store_txn *txn,
+                                   state_seen_fn *each, void *arg, struct errbuf *why);
+
 /* Points that are looked up together, which takes a fraction of the time. */
-#define STATE_BATCH_MAX STORE_MANY_MAX
+#define STATE_BATCH_MAX 16
 struct state_batch {
     size_t len;
-    struct state_seen seen[STATE_BATCH_MAX]; /* the ids are the caller's */
+    struct state_seen seen[STATE_BATCH_MAX];
     bool found[STATE_BATCH_MAX];
 };
 
-/* SHOAL_ECORRUPT, SHOAL_EIO. */
+/* Finds the points that have these b->len rows, by their records. It does not find a point without
+ * a payload, and leaves its entry as it is. Row 0 is none. SHOAL_ECORRUPT, SHOAL_EIO. */
+enum shoal_err state_batch_records(const struct state *s, struct store_txn *txn,
+                                   const uint64_t *rows, struct state_batch *b, struct errbuf *why);
+/* Looks up the ids of the entries that are not found yet. SHOAL_ECORRUPT, SHOAL_EIO. */
 enum shoal_err state_batch_get(const struct state *s, struct store_txn *txn, struct state_batch *b,
                                bool payloads, struct errbuf *why);
-/* Sets only the payloads. That of a point which is not there is empty. */
-enum shoal_err state_batch_payloads(const struct state *s, struct store_txn *txn,
-                                    struct state_batch *b, struct errbuf *why);
+
+/* Goes through the points in the order of their ids, with or without payloads. Nothing may be
+ * written meanwhile. */
+struct state_walk {
+    const struct state *state;
+    struct store_txn *txn;
+    struct store_cursor *points;
+    bool payloads, begun, is_over;
+    struct slice from;
+    uint8_t from_key[POINT_ID_KEY_MAX];
+    /* With payloads: the next points, and their records as they are stored. */
+    size_t at, len;
+    struct state_seen ahead[STATE_BATCH_MAX];
+    struct slice records[STATE_BATCH_MAX];
+};
 
 enum shoal_err state_walk_begin(struct state_walk *w, const struct state *s, struct store_txn *txn,
                                 const struct point_id *from, bool payloads, struct errbuf *why);

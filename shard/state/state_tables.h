@@ -29,6 +29,9 @@ struct state {
     struct store *store;
     store_table tables[STATE_TABLES_LEN];
     char attachments_dir[DISK_PATH_MAX];
+    /* For shard/state/migrate/old_payloads.h. False is always safe for reading. */
+    bool has_only_records;
+    atomic_bool keeps_old_form;
 };
 
 /* Bytes of the checksum. */
@@ -69,10 +72,20 @@ enum shoal_err state__open(enum state_table t, struct slice key, struct slice se
 enum shoal_err state__get(const struct state *s, struct store_txn *txn, enum state_table t,
                           struct slice key, struct slice *out, struct errbuf *why);
 
+/* The key of a record in STATE_PAYLOADS is this byte and the row, big-endian. */
+#define STATE_RECORD_MARK 'r'
+static inline bool state__is_record(struct slice key)
+{
+    return key.len == 1 + sizeof(uint64_t) && key.data[0] == STATE_RECORD_MARK;
+}
+/* Writes the record alone. */
+enum shoal_err state__record_put(const struct state *s, struct store_txn *txn,
+                                 const struct state_seen *seen, struct errbuf *why);
+
 /* The entry of STATE_META with the counters. It begins with the format, u32. */
 #define STATE_COUNTERS_KEY "shard"
 #define STATE_COUNTERS_LEN 56
-#define STATE_FORMAT 5U
+#define STATE_FORMAT 6U
 /* It has the same tables. What else may differ is converted by shard/migrate/. */
 #define STATE_FORMAT_MIN 4U
 

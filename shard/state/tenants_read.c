@@ -115,7 +115,7 @@ static enum shoal_err read_some(struct tenants_reading *r, const struct segment_
     for (size_t i = begin; i < end && rc == SHOAL_OK; i++) {
         struct slice payload;
         r->row = (uint32_t)i;
-        rc = state_payload_get(r->state, txn, &rows[i].id, &payload, why);
+        rc = state_payload_of(r->state, txn, &rows[i].id, rows[i].row, &payload, why);
         if (rc == SHOAL_OK) {
             rc = read_keys(r->field, payload, take_key, r, why);
         }

@@ -75,14 +75,13 @@ static enum shoal_err add_text(void *arg, enum posting_kind kind, struct slice t
 static enum shoal_err add_payload(struct word_reading *r, uint64_t row)
 {
     struct row_place place;
-    struct point_id id;
     struct slice payload;
     struct json_doc *doc = NULL;
-    if (!generation_find(r->x->g, row, &place) || generation_id(r->x->g, &place, &id) != SHOAL_OK) {
+    if (!generation_find(r->x->g, row, &place)) {
         return err_set(r->why, SHOAL_ECORRUPT,
                        "state.mdb: an index names row %" PRIu64 ", which is nowhere", row);
     }
-    enum shoal_err rc = state_payload_get(r->x->state, r->x->txn, &id, &payload, r->why);
+    enum shoal_err rc = state_payload_at(r->x->state, r->x->txn, r->x->g, row, &payload, r->why);
     if (rc != SHOAL_OK || !work_spend(ROW_STEPS + BYTE_STEPS * payload.len)) {
         return rc != SHOAL_OK ? rc : work_status(r->why);
     }

@@ -170,13 +170,13 @@ static void put_point(struct fixture *f, struct field_index *x, uint64_t id, boo
     struct state_point p;
     struct slice old;
     enum shoal_err rc = state_point_get(x->state, x->txn, &pid, &p, &why);
+    const uint64_t old_row = rc == SHOAL_OK ? p.row : 0;
     if (rc == SHOAL_OK) {
         must(state_payload_get(x->state, x->txn, &pid, &old, &why), &why);
         must(field_index_remove(x, p.row, old, &why), &why);
     }
     if (text.len == 0) {
-        must(state_payload_put(x->state, x->txn, &pid, text, &why), &why);
-        (void)state_point_delete(x->state, x->txn, &pid, &why);
+        (void)state_point_delete(x->state, x->txn, &pid, old_row, &why);
         return;
     }
     if (rc != SHOAL_OK || !same_row) {
@@ -184,8 +184,8 @@ static void put_point(struct fixture *f, struct field_index *x, uint64_t id, boo
         p = (struct state_point){ .row = f->next_row, .version = 1 };
     }
     f->rows[id] = p.row;
-    must(state_point_put(x->state, x->txn, &pid, &p, &why), &why);
-    must(state_payload_put(x->state, x->txn, &pid, text, &why), &why);
+    must(state_point_put(x->state, x->txn, &(struct state_seen){ pid, p, text }, old_row, &why),
+         &why);
     must(field_index_add(x, p.row, text, &why), &why);
 }
 

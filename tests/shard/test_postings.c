@@ -1,8 +1,8 @@
 /* Postings over a real store: lists that become bitmaps and lists again, runs of pairs that split
  * and go, through random batches of changes, against a plain model; what a failed allocation
  * leaves, and what is trimmed. */
-#include "tests/shard/test_shard_support.h"
 #include "tests/shard/test_field_support.h"
+#include "tests/shard/test_shard_support.h"
 
 #include "shard/state/field_index.h"
 #include "shard/state/state_tables.h"
@@ -342,10 +342,8 @@ static enum shoal_err put_payloads(struct field_index *x, struct errbuf *why)
         const struct state_point p = { .row = i + 1, .version = 1 };
         const int n = snprintf(text, sizeof(text), "{\"a\":\"v%u\",\"b\":%u,\"c\":\"w%u x y\"}",
                                (unsigned)i % 3, (unsigned)i, (unsigned)i);
-        rc = state_point_put(x->state, x->txn, &id, &p, why);
-        if (rc == SHOAL_OK) {
-            rc = state_payload_put(x->state, x->txn, &id, slice_make(text, (size_t)n), why);
-        }
+        const struct state_seen seen = { id, p, slice_make(text, (size_t)n) };
+        rc = state_point_put(x->state, x->txn, &seen, 0, why);
         if (rc == SHOAL_OK) {
             rc = field_index_add(x, p.row, slice_make(text, (size_t)n), why);
         }

@@ -3,6 +3,7 @@
 #include "tests/shard/test_shard_world.h"
 
 #include "shard/shard_private.h"
+#include "shard/state/state_tables.h"
 
 static uint64_t seed;
 
@@ -39,49 +40,65 @@ static struct state_point point_of(struct shard *s, struct store_txn *txn, uint3
     return p;
 }
 
+/* Leaves the record of the point's former row where it is. */
+static enum shoal_err put_point(struct shard *s, struct store_txn *txn, uint32_t n,
+                                struct state_point p, const char *payload, struct errbuf *why)
+{
+    const struct state_seen seen = { world_id(n), p, slice_from_str(payload) };
+    return state_point_put(s->state, txn, &seen, 0, why);
+}
+
 static enum shoal_err swap_rows(struct shard *s, struct store_txn *txn, struct errbuf *why)
 {
-    const struct point_id a = world_id(1);
-    const struct point_id b = world_id(302);
     const struct state_point pa = point_of(s, txn, 1);
     const struct state_point pb = point_of(s, txn, 302);
-    enum shoal_err rc = state_point_put(s->state, txn, &a, &pb, why);
-    return rc == SHOAL_OK ? state_point_put(s->state, txn, &b, &pa, why) : rc;
+    TRY(put_point(s, txn, 1, pb, "{\"a\":1}", why));
+    return put_point(s, txn, 302, pa, "{\"a\":1}", why);
 }
 
 static enum shoal_err lose_point(struct shard *s, struct store_txn *txn, struct errbuf *why)
 {
     const struct point_id id = world_id(10);
-    return state_point_delete(s->state, txn, &id, why);
+    return state_point_delete(s->state, txn, &id, point_of(s, txn, 10).row, why);
 }
 
 static enum shoal_err point_to_dead_row(struct shard *s, struct store_txn *txn, struct errbuf *why)
 {
-    const struct point_id id = world_id(1);
     const struct state_point p = { .row = 1, .version = 1 }; /* of point 0, which was deleted */
-    return state_point_put(s->state, txn, &id, &p, why);
+    return put_point(s, txn, 1, p, "", why);
 }
 
 static enum shoal_err version_from_the_future(struct shard *s, struct store_txn *txn,
                                               struct errbuf *why)
 {
-    const struct point_id id = world_id(1);
     struct state_point p = point_of(s, txn, 1);
     p.version = 1u << 30;
-    return state_point_put(s->state, txn, &id, &p, why);
+    return put_point(s, txn, 1, p, "{\"a\":1}", why);
 }
 
 static enum shoal_err payload_that_is_none(struct shard *s, struct store_txn *txn,
                                            struct errbuf *why)
 {
-    const struct point_id id = world_id(1);
-    return state_payload_put(s->state, txn, &id, SLICE_LIT("[1]"), why);
+    return put_point(s, txn, 1, point_of(s, txn, 1), "[1]", why);
 }
 
 static enum shoal_err payload_of_nobody(struct shard *s, struct store_txn *txn, struct errbuf *why)
 {
-    const struct point_id id = world_id(0); /* which was deleted */
-    return state_payload_put(s->state, txn, &id, SLICE_LIT("{\"a\":1}"), why);
+    const struct state_seen deleted = { world_id(0), { .row = 1 }, SLICE_LIT("{\"a\":1}") };
+    return state__record_put(s->state, txn, &deleted, why);
+}
+
+static enum shoal_err record_of_another(struct shard *s, struct store_txn *txn, struct errbuf *why)
+{
+    const struct state_seen seen = { world_id(302), point_of(s, txn, 1), SLICE_LIT("{\"a\":1}") };
+    return state__record_put(s->state, txn, &seen, why);
+}
+
+static enum shoal_err outdated_record(struct shard *s, struct store_txn *txn, struct errbuf *why)
+{
+    struct state_seen seen = { world_id(1), point_of(s, txn, 1), SLICE_LIT("{\"a\":1}") };
+    seen.point.version--;
+    return state__record_put(s->state, txn, &seen, why);
 }
 
 static enum shoal_err lose_growing_row(struct shard *s, struct store_txn *txn, struct errbuf *why)
@@ -144,6 +161,8 @@ static const struct breakage {
     { version_from_the_future, "newer than what was applied" },
     { payload_that_is_none, "no JSON object" },
     { payload_of_nobody, "payloads are of no point" },
+    { record_of_another, "is not that of its point" },
+    { outdated_record, "is not that of its point" },
     { lose_growing_row, "growing rows are not stored" },
     { change_growing_row, "not as it was stored" },
     { mark_living_row_dead, "marked dead is alive" },

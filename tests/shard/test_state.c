@@ -170,12 +170,10 @@ static enum shoal_err put_points(struct fixture *f, struct store_txn *txn, struc
     for (uint64_t i = 1; i <= 100 && rc == SHOAL_OK; i++) {
         struct point_id id = i % 10 == 0 ? uuid_of((uint8_t)i) : point_id_num(i);
         const struct state_point p = { .row = i * 2, .version = i * 3 };
-        rc = state_point_put(f->state, txn, &id, &p, why);
-        if (rc == SHOAL_OK && i % 4 == 0) {
-            char text[32];
-            int len = snprintf(text, sizeof(text), "{\"n\":%" PRIu64 "}", i);
-            rc = state_payload_put(f->state, txn, &id, slice_make(text, (size_t)len), why);
-        }
+        char text[32];
+        const int len = i % 4 == 0 ? snprintf(text, sizeof(text), "{\"n\":%" PRIu64 "}", i) : 0;
+        const struct state_seen seen = { id, p, slice_make(text, (size_t)len) };
+        rc = state_point_put(f->state, txn, &seen, 0, why);
     }
     return rc;
 }
@@ -203,12 +201,12 @@ static enum shoal_err delete_points(struct fixture *f, struct store_txn *txn, st
 {
     struct point_id id = point_id_num(4);
     struct slice payload;
-    assert_int_equal(state_payload_put(f->state, txn, &id, SLICE_LIT("{}"), why), SHOAL_OK);
-    assert_int_equal(state_payload_put(f->state, txn, &id, SLICE_LIT(""), why), SHOAL_OK);
+    const struct state_seen emptied = { id, { .row = 8 }, SLICE_LIT("{}") };
+    assert_int_equal(state_point_put(f->state, txn, &emptied, 8, why), SHOAL_OK);
     assert_int_equal(state_payload_get(f->state, txn, &id, &payload, why), SHOAL_OK);
     assert_int_equal(payload.len, 0);
-    assert_int_equal(state_point_delete(f->state, txn, &id, why), SHOAL_OK);
-    assert_int_equal(state_point_delete(f->state, txn, &id, why), SHOAL_ENOTFOUND);
+    assert_int_equal(state_point_delete(f->state, txn, &id, 8, why), SHOAL_OK);
+    assert_int_equal(state_point_delete(f->state, txn, &id, 8, why), SHOAL_ENOTFOUND);
     struct state_point p;
     assert_int_equal(state_point_get(f->state, txn, &id, &p, why), SHOAL_ENOTFOUND);
     return SHOAL_OK;
@@ -490,8 +488,8 @@ static enum shoal_err put_one_of_each(struct fixture *f, struct store_txn *txn, 
     const struct vectors vectors = vectors_single(v);
     struct segment_manifest m = manifest_of(1);
     struct state_meta meta = f->meta;
-    enum shoal_err rc = state_point_put(f->state, txn, &id, &p, why);
-    rc = rc != SHOAL_OK ? rc : state_payload_put(f->state, txn, &id, SLICE_LIT("{\"a\":1}"), why);
+    const struct state_seen seen = { id, p, SLICE_LIT("{\"a\":1}") };
+    enum shoal_err rc = state_point_put(f->state, txn, &seen, 0, why);
     rc = rc != SHOAL_OK ? rc : state_row_append(f->state, txn, &schema, 1, &id, &vectors, why);
     rc = rc != SHOAL_OK ? rc : state_segment_put(f->state, txn, &m, why);
     rc = rc != SHOAL_OK ? rc : state_dead_put(f->state, txn, 1, 0, why);
