@@ -264,6 +264,7 @@ static enum shoal_err fetch_keys(struct group_gathering *g, struct grouped_hit *
         return SHOAL_ENOMEM;
     }
     for (size_t i = 0; i < len; i++) {
+        points.rows[points.len] = news[i].hit.row;
         query__points_add(&points, &news[i].hit.id, news[i].hit.version, news[i].hit.shard);
     }
     enum shoal_err rc = query__fetch_partial(g->collection, g->ctx, &points, &what, &g->coverage,
@@ -455,6 +456,7 @@ static enum shoal_err fetch_hits(struct group_gathering *g)
     for (size_t i = 0; i < g->found_len; i++) {
         if (g->found[i].wanted) {
             of[points.len] = &g->found[i];
+            points.rows[points.len] = g->found[i].hit.row;
             query__points_add(&points, &g->found[i].hit.id, g->found[i].hit.version,
                               g->found[i].hit.shard);
         }

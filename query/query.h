@@ -128,6 +128,7 @@ struct query_shard_trace {
 struct query_hit {
     struct point_id id;
     uint64_t version;
+    uint64_t row; /* as in struct shard_hit */
     float score;
     uint16_t shard; /* by its place in the collection */
     struct slice payload;

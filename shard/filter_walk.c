@@ -4,9 +4,11 @@
 #include "base/work.h"
 #include "shard/filter/filter_join.h"
 #include "shard/shard_view.h"
+#include "shard/state/state_announce.h"
 
 #include <assert.h>
 #include <stdlib.h>
+#include <sys/param.h>
 
 /* A point that is looked up costs as much as so many that are walked over. */
 #define LOOKUP_COST 4
@@ -137,8 +139,8 @@ enum shoal_err filter_walk_begin(struct filter_walk *w, const struct state *stat
     if (g == NULL || rows_count(&w->found.maybe) > g->points / LOOKUP_COST) {
         return state_walk_begin(&w->all, state, txn, from, w->payloads, why);
     }
-    if (from == NULL) {
-        return name_candidates(w, g, NULL, why);
+    if (from == NULL || state_is_sealed(state)) { /* There a walk takes a round for each match. */
+        return name_candidates(w, g, from, why);
     }
     w->g = g;
     w->steps_left = rows_count(&w->found.maybe);
@@ -151,12 +153,23 @@ void filter_walk_end(struct filter_walk *w)
     arena_release(&w->arena);
 }
 
+static enum shoal_err announce_candidates(struct filter_walk *w, struct errbuf *why)
+{
+    const size_t wanted = state_window_pass(&w->window, 1);
+    return state_announce_ids(w->state, w->txn, w->ids.ids, sizeof(*w->ids.ids),
+                              MIN(wanted, w->ids.len), w->payloads, why);
+}
+
 static enum shoal_err next_candidate(struct filter_walk *w, struct state_seen *out,
                                      struct errbuf *why)
 {
     enum shoal_err rc = SHOAL_ENOTFOUND;
     *out = (struct state_seen){ .payload = slice_make(NULL, 0) };
     while (w->ids.len > 0 && rc == SHOAL_ENOTFOUND) {
+        rc = announce_candidates(w, why);
+        if (rc != SHOAL_OK) {
+            return rc;
+        }
         out->id = w->ids.ids[0];
         w->ids.ids++;
         w->ids.len--;

@@ -29,7 +29,8 @@ struct filter_walk {
     const struct generation *g; /* not NULL: the walk goes by ids after `steps_left` points */
     uint64_t steps_left;
     struct state_walk all;
-    struct filter_ids ids; /* by_ids: candidates that are left */
+    struct filter_ids ids;      /* by_ids: candidates that are left */
+    struct state_window window; /* of these */
 };
 
 /* Begins at the id `from`, or at the first point (NULL). `g` is the generation at the same applied

@@ -20,6 +20,7 @@
 #include "shard/shard_view.h"
 #include "shard/state/field_keys.h"
 #include "shard/state/postings.h"
+#include "shard/state/state_announce.h"
 
 #include <assert.h>
 #include <math.h>
@@ -350,6 +351,10 @@ enum shoal_err shard_order(struct shard *s, const struct shard_order *q, struct 
         goto done;
     }
     rc = gather(&o, why);
+    if (rc == SHOAL_OK && o.len > 0) {
+        rc = state_announce_ids(o.reading.view.state, o.reading.view.txn, &o.entries[0].id,
+                                sizeof(*o.entries), o.len, q->what.with_payload, why);
+    }
     if (rc != SHOAL_OK) {
         goto done;
     }

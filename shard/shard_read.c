@@ -11,6 +11,7 @@
 #include "shard/shard_view.h"
 #include "shard/state/payload.h"
 #include "shard/state/postings.h"
+#include "shard/state/state_announce.h"
 
 #include <assert.h>
 #include <inttypes.h>
@@ -165,13 +166,16 @@ static uint64_t row_at(const struct fetch_list *w, size_t i)
     return w->ids == NULL ? w->hits[i].row : w->rows != NULL ? w->rows[i] : 0;
 }
 
-/* A point whose row has its record needs no lookup by id. Without payloads, that is the cheaper. */
+/* A point whose row has its record needs no lookup by id. Without payloads, that is the cheaper
+ * one in a live state. */
 static enum shoal_err find_batch(const struct shard_reading *r, const struct fetch_list *w,
                                  size_t first, struct state_batch *b, struct errbuf *why)
 {
     uint64_t rows[STATE_BATCH_MAX] = { 0 };
     for (b->len = 0; first + b->len < w->len && b->len < STATE_BATCH_MAX; b->len++) {
-        rows[b->len] = r->what.with_payload ? row_at(w, first + b->len) : 0;
+        rows[b->len] = r->what.with_payload || state_is_sealed(r->view.state)
+                           ? row_at(w, first + b->len)
+                           : 0;
     }
     TRY(state_batch_records(r->view.state, r->view.txn, rows, b, why));
     for (size_t i = 0; i < b->len; i++) {
@@ -208,6 +212,16 @@ static enum shoal_err fetch_batch(const struct shard_reading *r, struct fetch_li
     return rc;
 }
 
+/* A search has read the records of its hits before. */
+static enum shoal_err announce_unplaced(const struct shard_reading *r, const struct fetch_list *w,
+                                        struct errbuf *why)
+{
+    return w->ids == NULL || w->len == 0 || row_at(w, 0) != 0
+               ? SHOAL_OK
+               : state_announce_ids(r->view.state, r->view.txn, w->ids, sizeof(*w->ids), w->len,
+                                    r->what.with_payload, why);
+}
+
 static enum shoal_err fetch(struct shard *s, struct fetch_list *w, const struct shard_fetch *what,
                             struct arena *arena, struct shard_record *records, struct errbuf *why)
 {
@@ -233,6 +247,7 @@ static enum shoal_err fetch(struct shard *s, struct fetch_list *w, const struct 
     test.state = r.view.state;
     test.schema = &r.view.g->schema;
     test.txn = r.view.txn;
+    rc = announce_unplaced(&r, w, why);
     for (size_t first = 0; first < w->len && rc == SHOAL_OK; first += STATE_BATCH_MAX) {
         rc = fetch_batch(&r, w, first, &test, records + first, why);
     }
@@ -340,6 +355,7 @@ static enum shoal_err scroll(struct shard_reading *r, const struct shard_scroll 
     if (rc != SHOAL_OK) {
         goto done;
     }
+    walk.all.window.next = walk.window.next = (size_t)q->limit + 1;
     rc = scroll_page(r, &walk, q->limit, records, n_out, next, why);
 done:
     filter_walk_end(&walk);

@@ -245,9 +245,11 @@ static enum shoal_err answer_with(struct plan_run *run, struct query_answer *out
     }
     for (size_t i = 0; i < out->len; i++) {
         const struct shard_hit *hit = &root->hits[skipped + i];
-        out->hits[i] = (struct query_hit){
-            .id = hit->id, .version = hit->version, .score = hit->score, .shard = hit->shard
-        };
+        out->hits[i] = (struct query_hit){ .id = hit->id,
+                                           .version = hit->version,
+                                           .row = hit->row,
+                                           .score = hit->score,
+                                           .shard = hit->shard };
         if (root->records != NULL) {
             out->hits[i].payload = root->records[skipped + i].payload;
             out->hits[i].vectors = root->records[skipped + i].vectors;

@@ -8,6 +8,7 @@
 #include "shard/shard_fill.h"
 #include "shard/shard_private.h"
 #include "shard/state/marks.h"
+#include "shard/state/migrate/old_payloads.h"
 #include "shard/state/state_sealed.h"
 #include "shard/upkeep/builder_erase.h"
 
@@ -37,6 +38,7 @@ static enum shoal_err settle(const struct sealing *t, struct errbuf *why)
     struct shard *s = t->shard;
     const struct wipe_wait wait = { s->config.clock, t->config->deadline_ns, t->config->cancel };
     TRY(shard_fill_wait(s, wait.deadline_ns, wait.cancel, why));
+    TRY(old_payloads_convert_all(s->state, wait.cancel, why));
     TRY_PREFIX(builder_settle(&s->builder, shard_applied(s), &wait, why), why,
                "building its segments");
     TRY(word_upkeep_compact(s, &wait, why));

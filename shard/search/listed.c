@@ -5,6 +5,7 @@
 #include "shard/filter/filter_lookup.h"
 #include "shard/filter/formula.h"
 #include "shard/search/scoring.h"
+#include "shard/state/state_announce.h"
 
 #include <sys/param.h>
 
@@ -151,6 +152,8 @@ enum shoal_err search__rank_listed(struct search_step *step, struct errbuf *why)
 {
     const struct search_scope *s = step->plan->scope;
     step->top.ties = (struct tie_order){ .compare = compare_listed, .arg = s->q->ids };
+    TRY(state_announce_ids(s->view.state, s->view.txn, s->q->ids, sizeof(*s->q->ids), s->q->ids_len,
+                           step->plan->reads_payloads, why));
     return s->ranking == SEARCH_BY_FORMULA ? rank_by_formula(step, why)
                                            : rank_by_vectors(step, why);
 }

@@ -1,6 +1,8 @@
 #include "shard/search/winners.h"
 
+#include "base/mem.h"
 #include "base/page_faults.h"
+#include "shard/state/state_announce.h"
 
 #include <assert.h>
 #include <inttypes.h>
@@ -44,10 +46,11 @@ enum shoal_err search__name_rows(const struct search_scope *s, const struct scan
     return SHOAL_OK;
 }
 
-/* A row has no record if its point has no payload, or has left it since the scope was opened. */
-enum shoal_err search__read_rows(const struct search_scope *s, struct store_txn *txn,
-                                 const struct scan_hit *rows, size_t len, struct state_batch *b,
-                                 struct errbuf *why)
+/* A row has no record if its point has no payload, or has left it since the scope was opened. It
+ * then gets its id alone. */
+static enum shoal_err read_records(const struct search_scope *s, struct store_txn *txn,
+                                   const struct scan_hit *rows, size_t len, struct state_batch *b,
+                                   struct errbuf *why)
 {
     uint64_t numbers[STATE_BATCH_MAX] = { 0 };
     for (b->len = 0; b->len < len && b->len < STATE_BATCH_MAX; b->len++) {
@@ -58,7 +61,51 @@ enum shoal_err search__read_rows(const struct search_scope *s, struct store_txn 
     for (size_t i = 0; i < b->len; i++) {
         TRY(b->found[i] ? SHOAL_OK : name_row(s, &rows[i], &b->seen[i], why));
     }
+    return SHOAL_OK;
+}
+
+enum shoal_err search__read_rows(const struct search_scope *s, struct store_txn *txn,
+                                 const struct scan_hit *rows, size_t len, struct state_batch *b,
+                                 struct errbuf *why)
+{
+    TRY(read_records(s, txn, rows, len, b, why));
     return state_batch_get(shard__state(s->shard), txn, b, true, why);
+}
+
+/* In a live state, the entries of `points` are more likely to be in memory than the records. */
+static enum shoal_err read_versions(const struct search_scope *s, struct store_txn *txn,
+                                    const struct scan_hit *rows, size_t len, struct state_batch *b,
+                                    struct errbuf *why)
+{
+    const struct state *state = shard__state(s->shard);
+    if (state_is_sealed(state)) {
+        return search__read_rows(s, txn, rows, len, b, why);
+    }
+    TRY(search__name_rows(s, rows, len, b, why));
+    return state_batch_get(state, txn, b, false, why);
+}
+
+/* Points without a payload have no record, so a sealed state looks their ids up. */
+static enum shoal_err announce_bare_points(const struct search_scope *s, struct store_txn *txn,
+                                           const struct scan_hit *rows, size_t len,
+                                           struct errbuf *why)
+{
+    const struct state *state = shard__state(s->shard);
+    if (!state_is_sealed(state) || len <= STATE_BATCH_MAX) {
+        return SHOAL_OK;
+    }
+    SCOPED(mem_free) struct point_id *ids = mem_calloc(len, sizeof(*ids));
+    size_t ids_len = 0;
+    struct state_batch b;
+    TRY_ALLOC(ids);
+    for (size_t first = 0; first < len; first += b.len) {
+        TRY(read_records(s, txn, rows + first, len - first, &b, why));
+        for (size_t i = 0; i < b.len; i++) {
+            ids[ids_len] = b.seen[i].id;
+            ids_len += !b.found[i];
+        }
+    }
+    return state_announce_ids(state, txn, ids, sizeof(*ids), ids_len, false, why);
 }
 
 /* The points as they are by now: some may be gone, or changed so that they do not match any more.
@@ -76,11 +123,11 @@ static enum shoal_err take_points(const struct search_scope *s, const struct sca
                                .txn = txn,
                                .filter = s->q->ids == NULL ? s->q->filter : NULL };
     struct state_batch batch;
+    TRY(announce_bare_points(s, txn, rows, len, why));
     for (size_t i = 0; i < len; i++) {
         const size_t at = i % STATE_BATCH_MAX;
         if (at == 0) {
-            TRY(search__name_rows(s, rows + i, len - i, &batch, why));
-            TRY(state_batch_get(state, txn, &batch, false, why));
+            TRY(read_versions(s, txn, rows + i, len - i, &batch, why));
         }
         const struct state_seen *seen = &batch.seen[at];
         bool met = batch.found[at];
@@ -99,9 +146,28 @@ static enum shoal_err take_points(const struct search_scope *s, const struct sca
     return SHOAL_OK;
 }
 
+/* Without a transaction nothing is announced, and the reads that follow report the failure. */
+static void announce_records(const struct search_scope *s, const struct scan_hit *rows, size_t len)
+{
+    struct state *state = shard__state(s->shard);
+    SCOPED(store_read_end) struct store_txn *txn = NULL;
+    if (store_read_begin(state_store(state), &txn, NULL) != SHOAL_OK) {
+        return;
+    }
+    for (size_t i = 0; i < len; i++) {
+        const struct row_place place = search_place(rows[i].row);
+        const uint64_t row = generation_row(s->g, &place);
+        state_announce_rows(state, txn, &row, 1);
+    }
+}
+
 /* Where vectors are not in memory, ids and points are likely to be missing as well. */
 void search__read_ahead(const struct search_scope *s, const struct scan_hit *rows, size_t len)
 {
+    if (state_is_sealed(shard__state(s->shard))) {
+        announce_records(s, rows, len);
+        return;
+    }
     bool on_disk = false;
     for (size_t i = 0; i < len && !on_disk; i++) {
         const size_t segment = search_place(rows[i].row).segment;

@@ -10,7 +10,8 @@
 
 #include "shard/search/step.h"
 
-/* Before the points of these rows are read: asks the disk for their ids, if it is likely needed. */
+/* Before the points of these rows are read: asks the disk for their ids, if it is likely needed.
+ * In a sealed shard it announces their records. */
 void search__read_ahead(const struct search_scope *s, const struct scan_hit *rows, size_t len);
 /* Fills a batch with the ids of the first rows, as many as it takes. */
 SHOAL_MUST_CHECK enum shoal_err search__name_rows(const struct search_scope *s,

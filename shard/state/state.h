@@ -164,6 +164,12 @@ enum shoal_err state_batch_records(const struct state *s, struct store_txn *txn,
 enum shoal_err state_batch_get(const struct state *s, struct store_txn *txn, struct state_batch *b,
                                bool payloads, struct errbuf *why);
 
+/* How far a walk has announced its points (state_announce.h). Zeroed at first. */
+struct state_window {
+    size_t next; /* The walk's owner may set how many points it expects. */
+    size_t left;
+};
+
 /* Goes through the points in the order of their ids, with or without payloads. Nothing may be
  * written meanwhile. */
 struct state_walk {
@@ -174,6 +180,7 @@ struct state_walk {
     struct slice from;
     uint8_t from_key[POINT_ID_KEY_MAX];
     /* With payloads: the next points, and their records as they are stored. */
+    struct state_window window;
     size_t at, len;
     struct state_seen ahead[STATE_BATCH_MAX];
     struct slice records[STATE_BATCH_MAX];

@@ -10,6 +10,7 @@
 #include "base/bytes.h"
 #include "shard/state/migrate/old_payloads.h"
 #include "shard/state/payload.h"
+#include "shard/state/state_announce.h"
 #include "shard/state/state_tables.h"
 
 #include <assert.h>
@@ -40,7 +41,7 @@ static enum shoal_err open_point(struct slice key, struct slice sealed, struct s
     return SHOAL_OK;
 }
 
-static struct state_key record_key(uint64_t row)
+struct state_key state__record_key(uint64_t row)
 {
     struct state_key k = { .bytes = { STATE_RECORD_MARK }, .len = 1 + sizeof(row) };
     bytes_put_be64(k.bytes + 1, row);
@@ -50,7 +51,7 @@ static struct state_key record_key(uint64_t row)
 static enum shoal_err open_record(uint64_t row, struct slice sealed, struct state_seen *out,
                                   struct errbuf *why)
 {
-    const struct state_key key = record_key(row);
+    const struct state_key key = state__record_key(row);
     struct slice v;
     TRY(state__open(STATE_PAYLOADS, state__key(&key), sealed, &v, why));
     const bool is_num = v.len > RECORD_HEAD_LEN && v.data[RECORD_HEAD_LEN] == POINT_ID_NUM;
@@ -72,7 +73,7 @@ static enum shoal_err open_record(uint64_t row, struct slice sealed, struct stat
 static enum shoal_err get_record(const struct state *s, struct store_txn *txn, uint64_t row,
                                  struct slice *sealed, struct errbuf *why)
 {
-    const struct state_key key = record_key(row);
+    const struct state_key key = state__record_key(row);
     const enum shoal_err rc = store_get(txn, s->tables[STATE_PAYLOADS], state__key(&key), sealed);
     if (rc == SHOAL_ENOTFOUND) {
         *sealed = slice_make(NULL, 0);
@@ -93,7 +94,7 @@ static enum shoal_err get_records(const struct state *s, struct store_txn *txn,
     assert(len <= STATE_BATCH_MAX);
     for (size_t i = 0; i < len; i++) {
         if (rows[i] != 0) {
-            bytes[n] = record_key(rows[i]);
+            bytes[n] = state__record_key(rows[i]);
             keys[n] = state__key(&bytes[n]);
             n++;
         }
@@ -132,7 +133,7 @@ static enum shoal_err take_payload(const struct state *s, struct store_txn *txn,
 enum shoal_err state__record_put(const struct state *s, struct store_txn *txn,
                                  const struct state_seen *seen, struct errbuf *why)
 {
-    const struct state_key key = record_key(seen->point.row);
+    const struct state_key key = state__record_key(seen->point.row);
     const struct state_key id = state__id_key(&seen->id);
     const size_t len = RECORD_HEAD_LEN + id.len + seen->payload.len;
     uint8_t *room = NULL;
@@ -148,7 +149,7 @@ enum shoal_err state__record_put(const struct state *s, struct store_txn *txn,
 static enum shoal_err delete_record(const struct state *s, struct store_txn *txn, uint64_t row,
                                     struct errbuf *why)
 {
-    const struct state_key key = record_key(row);
+    const struct state_key key = state__record_key(row);
     const enum shoal_err rc = store_delete(txn, s->tables[STATE_PAYLOADS], state__key(&key), why);
     return rc == SHOAL_ENOTFOUND ? SHOAL_OK : rc;
 }
@@ -351,6 +352,8 @@ static enum shoal_err walk_ahead(struct state_walk *w, struct errbuf *why)
         rows[w->len] = w->ahead[w->len].point.row;
         w->len += !w->is_over;
     }
+    TRY(state_announce_from(w->state, w->txn, &w->ahead[0].id,
+                            state_window_pass(&w->window, w->len), why));
     return get_records(w->state, w->txn, rows, w->len, w->records, why);
 }
 

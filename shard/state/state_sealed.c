@@ -227,6 +227,7 @@ enum shoal_err state_open_sealed(struct slice section, struct sealed_reader *rea
     struct state *s = *out = mem_calloc(1, sizeof(*s));
     *tables = NULL;
     TRY_ALLOC(s);
+    s->has_only_records = true; /* shard_seal converts first. */
     for (enum state_table t = 0; t < STATE_TABLES_LEN; t++) {
         s->tables[t] = (store_table)t;
         uses[t] = (struct table_use){ .name = state__table_name(t),

@@ -74,6 +74,7 @@ enum shoal_err state__get(const struct state *s, struct store_txn *txn, enum sta
 
 /* The key of a record in STATE_PAYLOADS is this byte and the row, big-endian. */
 #define STATE_RECORD_MARK 'r'
+struct state_key state__record_key(uint64_t row);
 static inline bool state__is_record(struct slice key)
 {
     return key.len == 1 + sizeof(uint64_t) && key.data[0] == STATE_RECORD_MARK;
