@@ -78,6 +78,8 @@ struct channel_source {
     void (*answer_all)(void *handle, const struct shard_job *jobs, size_t len);
     /* Is told of each request but SHARD_INFO, while the shard is held. May be NULL. */
     void (*note_use)(void *handle);
+    /* Is called when a channel that was made with the source is freed. May be NULL. */
+    void (*free)(void *arg);
     void *arg;
 };
 

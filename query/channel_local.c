@@ -104,6 +104,10 @@ void channel_group_answer(struct channel_group *g)
 
 static void local_free(struct channel *ch)
 {
+    const struct channel_source *source = &((struct local *)ch)->source;
+    if (source->free != NULL) {
+        source->free(source->arg);
+    }
     mem_free(ch);
 }
 

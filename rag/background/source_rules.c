@@ -11,6 +11,7 @@
 #include "server/catalog/settings_access.h"
 #include "server/documents/payload.h"
 #include "server/gateway/gateway_config.h"
+#include "server/gateway/gateway_sleep.h"
 #include "shard/filter/filter_term.h"
 #include "sync/address.h"
 
@@ -171,10 +172,10 @@ static enum shoal_err try_entry(struct source_job *job, struct arena *arena, str
 static enum shoal_err store_entry(struct source_job *job, uint64_t deadline_ns, struct arena *arena,
                                   struct errbuf *why)
 {
-    SCOPED(collection_unref) struct collection *c = NULL;
     TRY(try_entry(job, arena, why));
     /* A collection that sleeps would wake with its former settings. */
-    TRY(gateway_collection(job->gateway, job->collection, &c, why));
+    TRY(gateway_wake(gateway_parts(job->gateway), job->collection, GATEWAY_FILES, deadline_ns,
+                     why));
     TRY(gateway_change_collection(job->gateway, job->collection, set_entry, job, deadline_ns, why));
     return try_entry(job, arena, why);
 }
@@ -236,7 +237,9 @@ enum shoal_err source_rules_forget(struct call *call, const char *key, bool is_a
     struct collection *c = NULL;
     size_t sources = 0;
     TRY_ALLOC(m);
-    TRY(call_collection(call, &c)); /* It wakes. */
+    TRY(gateway_wake(gateway_parts(call->gateway), call->names[0], GATEWAY_FILES,
+                     call->ctx.deadline_ns, &call->why));
+    TRY(call_collection(call, &c));
     (void)source_records(m, c->name, &sources);
     struct forgetting f = { strchr(key, '/') + 1, is_asked, is_asked && sources == 0 };
     const enum shoal_err rc = gateway_change_collection(call->gateway, slice_from_str(c->name),

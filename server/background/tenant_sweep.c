@@ -77,31 +77,31 @@ static enum shoal_err sweep_points(const struct collection *c, const struct quer
     return SHOAL_OK;
 }
 
-static enum shoal_err open_awake(struct call *call, struct slice name, struct collection **out,
-                                 struct errbuf *why)
-{
-    TRY(gateway_wake(gateway_parts(call->gateway), name, GATEWAY_WRITES, call->ctx.deadline_ns,
-                     why));
-    return gateway_collection(call->gateway, name, out, why);
-}
-
-enum shoal_err tenant_sweep_collection(struct call *call, struct slice tenant,
-                                       enum sweep_action action, struct slice name,
-                                       uint64_t *points, struct errbuf *why)
+/* A sleeping collection is counted where it is, and wakes only if it has points to delete. */
+static enum shoal_err try_sweep(struct call *call, struct slice tenant, enum sweep_action action,
+                                struct slice name, uint64_t *points, struct errbuf *why)
 {
     SCOPED(collection_unref) struct collection *c = NULL;
-    TRY(gateway_await_copy(call->gateway, name, 0, why)); /* It may yet bring points. */
-    const enum shoal_err rc = open_awake(call, name, &c, why);
-    if (rc != SHOAL_OK) {
-        return rc == SHOAL_ENOTFOUND ? SHOAL_OK : rc; /* It was dropped, with all its points. */
-    }
     SCOPED(arena_release) struct arena scratch = arena_make(SCRATCH_BYTES_MAX);
     const struct query_context ctx = { .clock = call->ctx.clock,
                                        .deadline_ns = call->ctx.deadline_ns,
                                        .trace_id = call->ctx.trace_id,
                                        .arena = &scratch,
                                        .latest = true };
+    TRY(gateway_wake(gateway_parts(call->gateway), name, GATEWAY_LATEST, ctx.deadline_ns, why));
+    TRY(gateway_collection(call->gateway, name, &c, why));
     return sweep_points(c, &ctx, tenant, action, points, why);
+}
+
+enum shoal_err tenant_sweep_collection(struct call *call, struct slice tenant,
+                                       enum sweep_action action, struct slice name,
+                                       uint64_t *points, struct errbuf *why)
+{
+    TRY(gateway_await_copy(call->gateway, name, 0, why)); /* It may yet bring points. */
+    const enum shoal_err rc = try_sweep(call, tenant, action, name, points, why);
+    SCOPED(catalog_map_unref) struct catalog_map *m = gateway_map(call->gateway);
+    const bool was_dropped = rc == SHOAL_ENOTFOUND && catalog_map_resolve(m, name) == NULL;
+    return was_dropped ? SHOAL_OK : rc;
 }
 
 /* --- all collections -------------------------------------------------------------------------- */

@@ -224,7 +224,7 @@ static enum shoal_err get_part(const struct backup_part *part, struct backup_sto
     backup_part_name(part->sha256, name);
     TRY(backup_store_blame(store, name, store->ops->get(store, name, bytes, why), why));
     digest_of(bytes->data, bytes->len, sum);
-    return strcmp(sum, part->sha256) == 0
+    return strcmp(sum, part->sum[0] != '\0' ? part->sum : part->sha256) == 0
                ? SHOAL_OK
                : err_set(why, SHOAL_ECORRUPT, "%s in the store of the backups is damaged", name);
 }
@@ -413,7 +413,8 @@ enum shoal_err backup_parts_remove(const struct backup_parts *parts, struct back
 static void write_part(struct json_writer *w, const void *value)
 {
     const struct backup_part *part = value;
-    JSON_ADD(w, KV_ARRAY(NULL, KV(NULL, part->sha256), KV(NULL, part->bytes)));
+    JSON_ADD(w, KV_ARRAY(NULL, KV(NULL, part->sha256), KV(NULL, part->bytes),
+                         KV_IF(part->sum[0] != '\0', KV(NULL, part->sum))));
 }
 
 static const struct json_key member_keys[] = {
@@ -438,7 +439,7 @@ static uint64_t members_sum(const struct backup_parts *p)
 /* Damage here would fail a restore, although every part is sound. */
 static uint64_t head_sum(const struct backup_parts *p)
 {
-    return hash64_seeded(p->sha256, DIGEST_HEX_LEN, p->reuses);
+    return hash64_seeded(p->sha256, DIGEST_HEX_LEN, p->reuses | ((unsigned)p->is_sealed << 1));
 }
 
 enum shoal_err backup_parts_save(const struct backup_parts *parts, struct backup_store *store,
@@ -450,6 +451,7 @@ enum shoal_err backup_parts_save(const struct backup_parts *parts, struct backup
         JSON_KVS(KV("bytes", parts->bytes), KV("sha256", parts->sha256),
                  KV_LIST("parts", parts->list, parts->len, part_type),
                  KV_IF(parts->reuses, KV("reuses", parts->reuses)),
+                 KV_IF(parts->is_sealed, KV("sealed", parts->is_sealed)),
                  KV_LIST("members", parts->members, parts->members_len, member_type),
                  KV("members_xxh3", members_sum(parts)), KV("head_xxh3", head_sum(parts))),
         why);
@@ -466,15 +468,16 @@ static bool read_sum(struct json_value v, char out[DIGEST_HEX_LEN + 1])
     return digest_is_hex(out);
 }
 
-/* [SUM, BYTES], behind the one before. */
+/* [NAME, BYTES] or [NAME, BYTES, SUM], behind the one before. */
 static bool read_listed(struct json_value v, uint64_t offset, struct backup_part *out)
 {
     struct json_value item;
     struct json_iter it = json_iter(v);
     *out = (struct backup_part){ .offset = offset };
-    return json_kind(v) == JSON_ARRAY && json_len(v) == 2 && json_next(&it, NULL, &item) &&
+    return json_kind(v) == JSON_ARRAY && json_len(v) <= 3 && json_next(&it, NULL, &item) &&
            read_sum(item, out->sha256) && json_next(&it, NULL, &item) &&
-           json_u64(item, &out->bytes) && out->bytes <= BACKUP_OBJECT_MAX;
+           json_u64(item, &out->bytes) && out->bytes <= BACKUP_OBJECT_MAX &&
+           (!json_next(&it, NULL, &item) || read_sum(item, out->sum));
 }
 
 /* Without them, as in the lists of releases before 0.6.0, nothing is reused. */
@@ -512,6 +515,7 @@ static bool read_parts(struct json_value root, struct backup_parts *out)
         offset += out->list[out->len++].bytes;
     }
     out->reuses = json_get(root, "reuses", &v);
+    out->is_sealed = json_get(root, "sealed", &v);
     out->is_doubtful = json_u64_or(root, "head_xxh3", head_sum(out)) != head_sum(out);
     read_members(root, out);
     return out->list != NULL && offset == out->bytes;

@@ -18,8 +18,9 @@ enum part_health {
 };
 
 struct backup_part {
-    char sha256[DIGEST_HEX_LEN + 1];
-    uint64_t offset; /* in the file */
+    char sha256[DIGEST_HEX_LEN + 1]; /* its name */
+    char sum[DIGEST_HEX_LEN + 1];    /* of its bytes; empty: that is its name */
+    uint64_t offset;                 /* in the file */
     uint64_t bytes;
     bool is_reused; /* The file has a hole there. */
     enum part_health health;
@@ -35,6 +36,7 @@ struct backup_parts {
     /* Some parts were not read, so `sha256` is not the file's. Each part has its own sum, and the
      * file's manifest has those of the members. */
     bool reuses;
+    bool is_sealed;   /* They are no file, and `sha256` names their root (sealed_copy.h). */
     bool is_doubtful; /* The list's own checksum does not fit `sha256` and `reuses`. */
 };
 

@@ -114,6 +114,17 @@ bool store_channel_stalls(struct store_channel *channel)
            atomic_load(&channel->progress_ns) + STALL_NS < now_ns(channel->target);
 }
 
+enum shoal_err store_channel_read(struct store_channel *channel, bool is_for_request,
+                                  struct range_get *gets, size_t len, struct errbuf *why)
+{
+    if (is_for_request && atomic_load(&channel->calls) >= STALLED_WAITERS_MAX &&
+        store_channel_stalls(channel)) {
+        return err_set(why, SHOAL_EUNAVAILABLE, "the store is slow; repeat the request");
+    }
+    struct backup_store *inner = begin_call(&channel->base);
+    return end_call(&channel->base, range_source_read(inner->ranges, gets, len, why));
+}
+
 /* --- waiting ---------------------------------------------------------------------------------- */
 
 enum shoal_err store_wait_step(struct store_wait *w, struct cond *cond, struct mutex *mutex)

@@ -12,6 +12,7 @@
 #define SHOAL_SERVER_BACKUP_TARGET_H
 
 #include "base/job.h"
+#include "base/range_source.h"
 #include "base/thread.h"
 #include "server/backup/backups.h"
 #include "server/directory/cluster_lock.h"
@@ -77,6 +78,8 @@ struct backup_targets {
     uint64_t token; /* is drawn at each start (store_sharing.h) */
     atomic_bool stopping;
     atomic_uint stalled_waiters;
+    /* The cache has nothing of copies that this map does not name (sleep_reader.h). */
+    _Atomic uint64_t dropped_epoch;
 };
 
 /* Opens the stores that config->url names, and reads none of them. `all` starts zeroed, and is
@@ -130,6 +133,11 @@ SHOAL_MUST_CHECK enum shoal_err store_wait_step(struct store_wait *w, struct con
                                                 struct mutex *mutex);
 void store_wait_end(struct store_wait *w);
 bool store_channel_stalls(struct store_channel *channel);
+/* As range_source_read. If it is for a request, it is refused while the channel stalls and a few
+ * calls wait already. */
+SHOAL_MUST_CHECK enum shoal_err store_channel_read(struct store_channel *channel,
+                                                   bool is_for_request, struct range_get *gets,
+                                                   size_t len, struct errbuf *why);
 
 /* An empty text ends the trouble. */
 void backup_target_set_trouble(struct backup_target *t, enum store_trouble kind, const char *text);

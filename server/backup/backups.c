@@ -3,6 +3,7 @@
 #include "base/mem.h"
 #include "server/backup/backups_private.h"
 #include "server/backup/sleep_index.h"
+#include "server/backup/sleep_reader.h"
 #include "server/backup/sleep_sync.h"
 #include "server/backup/sleeper.h"
 #include "server/backup/store_sharing.h"
@@ -269,6 +270,12 @@ enum shoal_err backups_put_to_sleep(struct backups *b, struct slice name, uint64
                      : refuse_no_collection(why, name);
 }
 
+enum shoal_err backups_await_caches(struct backups *b, uint64_t epoch, uint64_t deadline_ns,
+                                    stale_cache_fn *each, void *arg)
+{
+    return sleep_reader_await(b->reader, epoch, deadline_ns, each, arg);
+}
+
 /* --- life ------------------------------------------------------------------------------------- */
 
 static enum shoal_err start_site(struct backup_site *site, struct errbuf *why)
@@ -313,6 +320,7 @@ enum shoal_err backups_new(const struct backups_config *config, struct backups *
     TRY(backup_targets_open(&b->targets, &b->config, why));
     b->config.url = NULL; /* It is the caller's. */
     TRY(waker_new(&b->targets, &b->waker, why));
+    TRY(sleep_reader_new(&b->targets, &b->reader, why));
     store_sharing_post(&b->targets, 0, "");
     for (size_t i = 0; i < b->targets.len; i++) {
         TRY(start_site(&b->sites[i], why));
@@ -367,6 +375,7 @@ void backups_free(struct backups *b)
         arena_release(&b->sites[i].arena);
     }
     waker_free(b->waker);
+    sleep_reader_free(b->reader);
     backup_targets_release(&b->targets);
     mutex_release(&b->mutex);
     mem_free(b);

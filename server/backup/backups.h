@@ -182,6 +182,12 @@ SHOAL_MUST_CHECK enum shoal_err backups_new(const struct backups_config *config,
  * and as sleeper_put_to_sleep. */
 SHOAL_MUST_CHECK enum shoal_err backups_put_to_sleep(struct backups *b, struct slice name,
                                                      uint64_t deadline_ns, struct errbuf *why);
+/* Waits until no gateway has anything cached of sleeping collections as they were before the map of
+ * this epoch, and then calls `each` for those that still may. SHOAL_ENOMEM. */
+typedef void stale_cache_fn(void *arg, const char *gateway);
+SHOAL_MUST_CHECK enum shoal_err backups_await_caches(struct backups *b, uint64_t epoch,
+                                                     uint64_t deadline_ns, stale_cache_fn *each,
+                                                     void *arg);
 /* Tells whether the schedule or the scrub is at work, or a collection falls asleep or wakes. */
 bool backups_are_busy(struct backups *b);
 /* Returns the name of the cluster lock under which the backups of a store are made, or NULL behind

@@ -59,6 +59,7 @@ struct backups {
     struct backup_targets targets;
     struct backup_site sites[BACKUP_STORES_MAX]; /* one for each target */
     struct waker *waker;
+    struct sleep_reader *reader;
     struct job teller;
     uint64_t started_s; /* since 1970 */
     struct mutex mutex;

@@ -2,6 +2,7 @@
 
 #include "base/json/json_type.h"
 #include "base/log.h"
+#include "server/backup/sealed_copy.h"
 #include "server/backup/sleep_store.h"
 #include "server/backup/sleep_sync.h"
 #include "server/catalog/catalog_aliases.h"
@@ -168,20 +169,33 @@ enum shoal_err restore_plan_choose(struct restore_plan *plan)
 /* --- one collection --------------------------------------------------------------------------- */
 
 /* Fetches the parts, and puts the collection in its place. */
+/* `object` is that of a snapshot in which a collection slept, or 0 for a backup. */
+static enum shoal_err fetch_file(const struct backups_work *work, uint64_t object,
+                                 const struct backup_parts *parts, const char *path,
+                                 struct errbuf *why)
+{
+    struct backup_target *t = work->site->target;
+    struct sleep_store objects = sleep_store_make(work->store, object);
+    return parts->is_sealed ? sealed_copy_write_file(t, object, parts->sha256, path, why)
+                            : backup_parts_fetch(parts, object == 0 ? work->store : &objects.base,
+                                                 NULL, path, &t->all->stopping, why);
+}
+
 static enum shoal_err recover(const struct run *r, struct restore_item *item,
-                              const struct backup_parts *parts, struct backup_store *store,
-                              struct errbuf *why)
+                              const struct backups_work *work, uint64_t object,
+                              const struct backup_parts *parts, struct errbuf *why)
 {
     const struct backups_config *config = r->config;
     char path[DISK_PATH_MAX];
     struct warning warning = { .text = "" };
     enum shoal_err rc = snapshots_upload_path(config->snapshots, path, why);
     if (rc == SHOAL_OK) {
-        rc = backup_parts_fetch(parts, store, NULL, path, &r->plan->backups->targets.stopping, why);
+        rc = fetch_file(work, object, parts, path, why);
         if (rc == SHOAL_OK) {
-            rc = snapshots_recover(config->snapshots, slice_from_str(item->name), SNAPSHOT_WHOLE,
-                                   path, slice_from_str(parts->reuses ? "" : parts->sha256),
-                                   r->deadline_ns, &warning, why);
+            rc = snapshots_recover(
+                config->snapshots, slice_from_str(item->name), SNAPSHOT_WHOLE, path,
+                slice_from_str(parts->reuses || parts->is_sealed ? "" : parts->sha256),
+                r->deadline_ns, &warning, why);
         }
         (void)config->disk->remove_file(config->disk->arg, path, NULL); /* A start does so too. */
     }
@@ -220,7 +234,8 @@ static enum shoal_err from_backup(const struct run *r, struct restore_item *item
     backup_object(source->backup, (size_t)(item->saved - source->backup->collections), object);
     const enum shoal_err loaded = backup_store_blame(
         store, object, backup_parts_load(store, object, &parts, why), why);
-    const enum shoal_err rc = loaded == SHOAL_OK ? recover(r, item, &parts, store, why) : loaded;
+    const enum shoal_err rc = loaded == SHOAL_OK ? recover(r, item, &source->work, 0, &parts, why)
+                                                 : loaded;
     TRY(rc == SHOAL_ECORRUPT ? note_damage(r, &source->work, &parts) : SHOAL_OK);
     return rc;
 }
@@ -230,10 +245,16 @@ static enum shoal_err adopt(const struct run *r, const struct sleep_copy *copy,
 {
     struct catalog_sleep sleep = { .object = copy->object, .points = copy->points };
     SCOPED(buf_release) struct buf text = buf_make(CATALOG_COMMAND_MAX);
+    SCOPED(backup_parts_release) struct backup_parts parts = { .list = NULL };
     struct buf command = buf_make(CATALOG_COMMAND_MAX);
     uint64_t value = 0;
     memcpy(sleep.sha256, copy->sha256, sizeof(sleep.sha256));
-    TRY(sleep_store_check(objects, copy->sha256, NULL, why));
+    TRY(sleep_store_load(objects, copy->sha256, &parts, why));
+    TRY(backup_parts_look(&parts, &objects->base, NULL, why));
+    sleep.is_sealed = parts.is_sealed;
+    if (parts.is_sealed && snapshots_check_sealing(r->config->snapshots, why) != SHOAL_OK) {
+        return SHOAL_EPROTO;
+    }
     TRY(sleep_store_read_description(objects, &text, why));
     (void)catalog_command_adopt(&command, buf_slice(&text), &sleep);
     return directory_propose_printed(r->config->directory, &command, r->deadline_ns, &value, why);
@@ -264,7 +285,7 @@ static enum shoal_err from_copy(const struct run *r, struct restore_item *item, 
     }
     TRY(sleep_store_load(&objects, copy->sha256, &parts, why));
     if (c == NULL || !catalog_is_asleep(c) || !sleep_sync_is_held(m, copy)) {
-        return recover(r, item, &parts, &objects.base, why);
+        return recover(r, item, &item->copy_source->work, copy->object, &parts, why);
     }
     TRY(backup_parts_check(&parts, &objects.base, &r->plan->backups->targets.stopping, why));
     item->outcome = RESTORED_ASLEEP;

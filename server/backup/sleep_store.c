@@ -8,24 +8,27 @@
 
 #define PARTS "parts.json"
 #define DESCRIPTION "collection.json"
-#define OBJECT_NAME_MAX 128
 #define SAMPLE_PARTS 64U
+
+void sleep_store_name(uint64_t object, const char *last, char out[SLEEP_OBJECT_NAME_MAX])
+{
+    (void)snprintf(out, SLEEP_OBJECT_NAME_MAX, "sleeping/%016" PRIx64 ".%s", object, last);
+}
 
 /* Gives the name's last component its place, and returns the store that has it. */
 static struct backup_store *place(struct backup_store *base, const char *name,
-                                  char out[OBJECT_NAME_MAX])
+                                  char out[SLEEP_OBJECT_NAME_MAX])
 {
     const struct sleep_store *s = (const struct sleep_store *)base;
     const char *slash = strrchr(name, '/');
-    (void)snprintf(out, OBJECT_NAME_MAX, "sleeping/%016" PRIx64 ".%s", s->object,
-                   slash == NULL ? name : slash + 1);
+    sleep_store_name(s->object, slash == NULL ? name : slash + 1, out);
     return s->inner;
 }
 
 static enum shoal_err put_object(struct backup_store *base, const char *name, struct slice bytes,
                                  struct errbuf *why)
 {
-    char placed[OBJECT_NAME_MAX];
+    char placed[SLEEP_OBJECT_NAME_MAX];
     struct backup_store *inner = place(base, name, placed);
     return inner->ops->put(inner, placed, bytes, why);
 }
@@ -33,7 +36,7 @@ static enum shoal_err put_object(struct backup_store *base, const char *name, st
 static enum shoal_err get_object(struct backup_store *base, const char *name, struct buf *out,
                                  struct errbuf *why)
 {
-    char placed[OBJECT_NAME_MAX];
+    char placed[SLEEP_OBJECT_NAME_MAX];
     struct backup_store *inner = place(base, name, placed);
     return inner->ops->get(inner, placed, out, why);
 }
@@ -41,14 +44,14 @@ static enum shoal_err get_object(struct backup_store *base, const char *name, st
 static enum shoal_err look_for_object(struct backup_store *base, const char *name,
                                       struct stored_object *out, struct errbuf *why)
 {
-    char placed[OBJECT_NAME_MAX];
+    char placed[SLEEP_OBJECT_NAME_MAX];
     struct backup_store *inner = place(base, name, placed);
     return inner->ops->look(inner, placed, out, why);
 }
 
 static enum shoal_err remove_object(struct backup_store *base, const char *name, struct errbuf *why)
 {
-    char placed[OBJECT_NAME_MAX];
+    char placed[SLEEP_OBJECT_NAME_MAX];
     struct backup_store *inner = place(base, name, placed);
     return inner->ops->remove(inner, placed, why);
 }
@@ -59,18 +62,6 @@ struct sleep_store sleep_store_make(struct backup_store *inner, uint64_t object)
         .put = put_object, .get = get_object, .look = look_for_object, .remove = remove_object
     };
     return (struct sleep_store){ .base = { .ops = &ops }, .inner = inner, .object = object };
-}
-
-static enum shoal_err read_back(struct sleep_store *s, const atomic_bool *cancel,
-                                struct errbuf *why)
-{
-    SCOPED(backup_parts_release) struct backup_parts parts = { .list = NULL };
-    const enum shoal_err rc = backup_parts_load(&s->base, PARTS, &parts, why);
-    if (rc == SHOAL_ENOTFOUND) {
-        return err_set(why, SHOAL_ECORRUPT, "the store has lost what it was just sent");
-    }
-    TRY(rc);
-    return backup_parts_check(&parts, &s->base, cancel, why);
 }
 
 struct part_reuse {
@@ -84,8 +75,8 @@ struct part_reuse {
 static enum shoal_err reuse_part(void *arg, struct backup_part *part, struct errbuf *why)
 {
     struct part_reuse *r = arg;
-    char from[OBJECT_NAME_MAX];
-    char to[OBJECT_NAME_MAX];
+    char from[SLEEP_OBJECT_NAME_MAX];
+    char to[SLEEP_OBJECT_NAME_MAX];
     struct backup_store *inner = place(&r->store->base, part->sha256, to);
     if (atomic_load(&r->cannot_copy)) {
         return SHOAL_OK;
@@ -104,26 +95,28 @@ static enum shoal_err reuse_part(void *arg, struct backup_part *part, struct err
     return rc == SHOAL_ENOTFOUND || rc == SHOAL_ECORRUPT ? SHOAL_OK : rc;
 }
 
-enum shoal_err sleep_store_send(struct sleep_store *s, uint64_t earlier, const char *path,
-                                const char *sha256, const atomic_bool *cancel, uint64_t *sent,
-                                struct errbuf *why)
+enum shoal_err sleep_store_add(struct sleep_store *s, uint64_t earlier,
+                               const struct backup_parts *parts, size_t first,
+                               struct backup_store *from, const atomic_bool *cancel, uint64_t *sent,
+                               struct errbuf *why)
 {
-    SCOPED(backup_parts_release) struct backup_parts parts = { .list = NULL };
-    struct sleep_store from = sleep_store_make(s->inner, earlier);
-    struct part_reuse reuse = { .store = s, .earlier = &from };
-    TRY(backup_parts_cut(path, sha256, NULL, NULL, &parts, why));
-    TRY(backup_parts_save(&parts, &s->base, PARTS, why));
-    TRY(backup_parts_each(&parts, cancel, reuse_part, &reuse, why));
-    TRY(backup_parts_send(&parts, path, &s->base, cancel, sent, why));
-    const enum shoal_err rc = read_back(s, cancel, why);
+    if (first == parts->len) {
+        return SHOAL_OK;
+    }
+    const struct backup_parts added = { .list = parts->list + first, .len = parts->len - first };
+    struct sleep_store last = sleep_store_make(s->inner, earlier);
+    struct part_reuse reuse = { .store = s, .earlier = &last };
+    TRY(backup_parts_save(parts, &s->base, PARTS, why));
+    TRY(backup_parts_each(&added, cancel, reuse_part, &reuse, why));
+    TRY(backup_parts_copy(&added, from, &s->base, cancel, sent, why));
+    const enum shoal_err rc = backup_parts_check(&added, &s->base, cancel, why);
     if (rc != SHOAL_ECORRUPT || !atomic_load(&reuse.has_copied)) {
         return rc;
     }
-    log_warn("a part that the store has copied is damaged; all are sent", LOG_ERR(rc, why));
+    log_warn("parts that the store has copied are damaged, and are sent", LOG_ERR(rc, why));
     err_clear(why);
-    TRY(backup_parts_remove(&parts, &s->base, why));
-    TRY(backup_parts_send(&parts, path, &s->base, cancel, sent, why));
-    return read_back(s, cancel, why);
+    TRY(backup_parts_copy(&added, from, &s->base, cancel, sent, why));
+    return backup_parts_check(&added, &s->base, cancel, why);
 }
 
 enum shoal_err sleep_store_load(struct sleep_store *s, const char *sha256, struct backup_parts *out,
@@ -185,7 +178,7 @@ enum shoal_err sleep_store_remove(struct sleep_store *s, struct errbuf *why)
     TRY(remove_object(&s->base, DESCRIPTION, why));
     const enum shoal_err rc = backup_parts_load(&s->base, PARTS, &parts, why);
     if (rc == SHOAL_ECORRUPT) {
-        char placed[OBJECT_NAME_MAX];
+        char placed[SLEEP_OBJECT_NAME_MAX];
         (void)place(&s->base, "*", placed);
         log_warn("objects that are not needed any more cannot be listed; remove them by hand",
                  LOG_STR("objects", placed));

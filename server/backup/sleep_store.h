@@ -2,7 +2,7 @@
  *
  *     sleeping/<object>.parts.json        its parts; written first and removed last
  *     sleeping/<object>.collection.json   the collection as the catalog had it
- *     sleeping/<object>.<sha256>          a part
+ *     sleeping/<object>.<sha256>          a part (sealed_copy.h)
  *
  * It may be the only copy of the data. So it shares no object with a backup or another snapshot,
  * and no removal of those can touch it.
@@ -21,13 +21,19 @@ struct sleep_store {
     uint64_t object;
 };
 
+#define SLEEP_OBJECT_NAME_MAX 128
+/* Gives the name in the store of the snapshot's object that is called `last`. */
+void sleep_store_name(uint64_t object, const char *last, char out[SLEEP_OBJECT_NAME_MAX]);
+
 struct sleep_store sleep_store_make(struct backup_store *inner, uint64_t object);
-/* Stores the snapshot's file, and reads all of it back. The store copies the parts that it has in
- * the `earlier` snapshot of the collection, or with 0 in its backups. *sent grows by the others. */
-SHOAL_MUST_CHECK enum shoal_err sleep_store_send(struct sleep_store *s, uint64_t earlier,
-                                                 const char *path, const char *sha256,
-                                                 const atomic_bool *cancel, uint64_t *sent,
-                                                 struct errbuf *why);
+/* Saves the list, stores its parts from `first` on, and reads those back. The store copies the ones
+ * that it has in the `earlier` snapshot of the collection, or with 0 in its backups. The others
+ * come from `from`, and *sent grows by them. */
+SHOAL_MUST_CHECK enum shoal_err sleep_store_add(struct sleep_store *s, uint64_t earlier,
+                                                const struct backup_parts *parts, size_t first,
+                                                struct backup_store *from,
+                                                const atomic_bool *cancel, uint64_t *sent,
+                                                struct errbuf *why);
 /* Loads the list of the parts. SHOAL_ECORRUPT: it is missing, or has another sum. */
 SHOAL_MUST_CHECK enum shoal_err sleep_store_load(struct sleep_store *s, const char *sha256,
                                                  struct backup_parts *out, struct errbuf *why);

@@ -5,7 +5,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "server/backup/idle_shards.h"
-#include "server/backup/sleep_store.h"
+#include "server/backup/sealed_copy.h"
 #include "server/backup/sleep_sync.h"
 #include "server/backup/store_sharing.h"
 #include "server/catalog/catalog_command.h"
@@ -64,7 +64,7 @@ static uint64_t revision_of(const struct sleeper *s, struct slice name)
     return c == NULL ? 0 : c->revision;
 }
 
-/* Sends the snapshot of a collection that was closed with this revision, and gives its shards up.
+/* Seals a collection that was closed with this revision, and gives its shards up.
  * The store lists it first, so that it never has the only copy without saying so. */
 static enum shoal_err send_closed(struct sleeper *s, const struct catalog_collection *c,
                                   uint64_t revision, uint64_t object, uint64_t deadline_ns,
@@ -72,27 +72,18 @@ static enum shoal_err send_closed(struct sleeper *s, const struct catalog_collec
 {
     const struct backups_config *config = s->config;
     const struct slice name = slice_from_str(c->name);
-    struct sleep_store store = sleep_store_make(backup_target_store(s->target, CHANNEL_SLEEP),
-                                                object);
-    struct snapshot_file file;
+    struct sleep_order order = {
+        .collection = name, .revision = revision, .object = object, .deadline_ns = deadline_ns
+    };
+    struct sent_copy copy;
     struct buf command;
-    char path[DISK_PATH_MAX];
-    uint64_t earlier = 0;
-    TRY(sleep_sync_find_last(s->target, c->name, &earlier, why));
-    TRY(snapshots_take(config->snapshots, name, NULL, deadline_ns, path, &file, why));
-    const enum shoal_err rc =
-        revision_of(s, name) == revision
-            ? sleep_store_send(&store, earlier, path, file.sha256, s->stopping, sent, why)
-            : err_set(why, SHOAL_ECONFLICT,
-                      "the collection was written to or changed meanwhile, and stays awake");
-    (void)config->disk->remove_file(config->disk->arg, path, NULL); /* A start removes it too. */
-    TRY(rc);
+    TRY(sleep_sync_find_last(s->target, c->name, &order.earlier, why));
+    TRY(sealed_copy_send(s->target, &order, &copy, why));
+    *sent = copy.sent;
     TRY(backup_target_check_expiry(s->target, why)); /* The rule may cover only these objects. */
-    struct catalog_sleep sleep = { .object = object, .points = file.points };
-    memcpy(sleep.sha256, file.sha256, sizeof(sleep.sha256));
-    TRY(sleep_sync_list(s->target, c, &sleep, file.bytes, why));
+    TRY(sleep_sync_list(s->target, c, &copy.sleep, copy.bytes, why));
     buf_init(&command, CATALOG_COMMAND_MAX);
-    (void)catalog_command_sleep(&command, name, revision, file.points, file.sha256);
+    (void)catalog_command_sleep(&command, name, revision, copy.sleep.points, copy.sleep.sha256);
     return directory_propose_printed(config->directory, &command, after_ns(s, STEP_NS), &revision,
                                      why);
 }
@@ -135,6 +126,7 @@ static enum shoal_err fall_asleep(struct sleeper *s, const struct catalog_collec
     struct buf command;
     uint64_t revision = 0;
     uint64_t sent = 0;
+    TRY(snapshots_check_sealing(s->config->snapshots, why));
     TRY(backup_target_check_expiry(s->target, why));
     buf_init(&command, CATALOG_COMMAND_MAX);
     (void)catalog_command_close(&command, name, c->revision, object);

@@ -17,7 +17,8 @@ struct sleeper;
 SHOAL_MUST_CHECK enum shoal_err sleeper_new(struct backup_target *target, struct sleeper **out,
                                             struct errbuf *why);
 /* Returns when the collection of this name or alias sleeps. SHOAL_ENOTFOUND, SHOAL_ECONFLICT (it
- * was written to meanwhile, its shards are moving, or a gateway does not share the store),
+ * was written to meanwhile, its shards are moving, a gateway does not share the store, or the
+ * cluster is being upgraded),
  * SHOAL_EINVAL (the store lets objects expire), SHOAL_EDENIED, SHOAL_ETIMEOUT, and the store's
  * failures. */
 SHOAL_MUST_CHECK enum shoal_err sleeper_put_to_sleep(struct sleeper *s, struct slice name,

@@ -20,6 +20,8 @@ static const struct json_key notice_keys[] = {
     { FIELD("zone", zone) },
     { FIELD("store_zones", store_zones) },
     { FIELD("schedule", has_schedule) },
+    { FIELD("reads_sleepers", reads_sleepers) },
+    { FIELD("dropped_epoch", dropped_epoch) },
     { FIELD("state", state) },
     { FIELD("trouble", trouble) },
 };
@@ -39,6 +41,8 @@ void store_sharing_post(const struct backup_targets *all, uint32_t state, const 
     const char *zone = gateway_parts(config->gateway)->zone;
     struct gateway_notice n = { .token = all->token,
                                 .has_schedule = config->every_ms > 0,
+                                .reads_sleepers = config->takes_sleepers,
+                                .dropped_epoch = atomic_load(&all->dropped_epoch),
                                 .state = state };
     SCOPED(buf_release) struct buf text = buf_make(NOTICE_TEXT_MAX - 1);
     if (config->name == NULL) {

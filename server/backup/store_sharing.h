@@ -19,7 +19,9 @@ struct gateway_notice {
     char zone[ZONE_NAME_MAX + 1];
     char store_zones[ZONE_LIST_MAX + 1]; /* with commas between them */
     bool has_schedule;
-    uint32_t state; /* the worst enum backup_state of its stores */
+    bool reads_sleepers;
+    uint64_t dropped_epoch; /* as in struct backup_targets */
+    uint32_t state;         /* the worst enum backup_state of its stores */
     char trouble[256];
 };
 

@@ -4,13 +4,14 @@
 #include "base/mem.h"
 #include "base/pool.h"
 #include "base/thread.h"
-#include "server/backup/sleep_store.h"
+#include "server/backup/migrate/old_sleep.h"
+#include "server/backup/sealed_copy.h"
+#include "server/backup/sleep_reader.h"
 
 #include <inttypes.h>
 
 #define THREADS 4
 #define RESTORE_NS (3600 * NS_PER_S)
-#define CONFIRM_NS (2 * NS_PER_S)
 #define REFUSAL_NS NS_PER_S
 
 struct waking {
@@ -39,48 +40,6 @@ struct waker {
 
 /* --- one restore ------------------------------------------------------------------------------ */
 
-static enum shoal_err restore_through(struct backup_target *t, const struct catalog_collection *c,
-                                      const char *path, struct errbuf *why)
-{
-    struct sleep_store store = sleep_store_make(backup_target_store(t, CHANNEL_WAKE),
-                                                c->sleep.object);
-    SCOPED(backup_parts_release) struct backup_parts parts = { .list = NULL };
-    TRY(sleep_store_load(&store, c->sleep.sha256, &parts, why));
-    /* A backup that was made while it slept has the same parts. */
-    TRY(backup_parts_fetch(&parts, &store.base, store.inner, path, &t->all->stopping, why));
-    for (size_t i = 0; i < parts.len; i++) {
-        if (parts.list[i].health == PART_BAD) { /* It stays the last copy outside the cluster. */
-            (void)backup_target_suspect(t, c->sleep.object);
-        }
-    }
-    return snapshots_wake(t->config->snapshots, c, path,
-                          clock_mono_ns(t->config->clock) + RESTORE_NS, why);
-}
-
-static enum shoal_err restore(struct backup_target *t, const struct catalog_collection *c,
-                              struct errbuf *why)
-{
-    const struct backups_config *config = t->config;
-    char path[DISK_PATH_MAX];
-    TRY(snapshots_upload_path(config->snapshots, path, why));
-    const enum shoal_err rc = restore_through(t, c, path, why);
-    (void)config->disk->remove_file(config->disk->arg, path, NULL); /* A start removes it too. */
-    return rc;
-}
-
-/* Another gateway may have woken it, and removed the snapshot, before this one has heard of that.
- */
-static bool still_sleeps(const struct backups_config *config, const struct catalog_collection *c)
-{
-    if (directory_confirm(config->directory, clock_mono_ns(config->clock) + CONFIRM_NS, NULL) !=
-        SHOAL_OK) {
-        return true;
-    }
-    SCOPED(catalog_map_unref) struct catalog_map *m = directory_map(config->directory);
-    const struct catalog_collection *now = catalog_map_find(m, slice_from_str(c->name));
-    return now != NULL && catalog_is_asleep(now) && now->sleep.object == c->sleep.object;
-}
-
 static void run(void *arg)
 {
     struct waking *waking = arg;
@@ -89,13 +48,15 @@ static void run(void *arg)
     const uint64_t begun_ns = clock_mono_ns(w->config->clock);
     struct errbuf cause = { 0 };
     struct errbuf why = { 0 };
-    enum shoal_err rc = restore(waking->target, c, &cause);
+    enum shoal_err rc = c->sleep.is_sealed
+                            ? sealed_copy_wake(waking->target, c, begun_ns + RESTORE_NS, &cause)
+                            : old_sleep_wake(waking->target, c, begun_ns + RESTORE_NS, &cause);
     const uint64_t ended_ns = clock_mono_ns(w->config->clock);
     if (rc == SHOAL_OK) {
         metric_observe(w->seconds, (double)(ended_ns - begun_ns) / (double)NS_PER_S);
         log_info("a collection woke", LOG_STR("collection", c->name));
-    } else if (!still_sleeps(w->config, c)) {
-        rc = SHOAL_ECONFLICT;
+    } else if (!sleep_reader_is_current(w->config, c->name, c->sleep.object)) {
+        rc = SHOAL_ECONFLICT; /* Another gateway has woken it, and may have removed the copy. */
     } else {
         const bool lasts = rc == SHOAL_ECORRUPT || rc == SHOAL_EFULL;
         rc = err_set(&why, lasts ? rc : SHOAL_EUNAVAILABLE,

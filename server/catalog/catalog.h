@@ -29,7 +29,9 @@
 #define CATALOG_GROUP_JOINED 2
 /* Groups of shards begin here. */
 #define CATALOG_FIRST_SHARD 16
+/* From CLUSTER_0_7 on, those that sleep count only for the next. */
 #define CATALOG_COLLECTIONS_MAX 10000
+#define CATALOG_SLEEPERS_MAX 100000
 /* So many more may be pending because they wake (catalog_sleep.h). */
 #define CATALOG_WAKING_MAX 256
 #define CATALOG_NODES_MAX 64
@@ -78,6 +80,7 @@ struct catalog_sleep {
     uint64_t object; /* names its snapshot in the store; 0 while it is awake */
     uint64_t points; /* of the snapshot, as is the sum */
     char sha256[65];
+    bool is_sealed; /* It answers reads where it is. Releases before 0.7.0 stored a file. */
 };
 
 /* Maps share their collections: none is changed once it is in a map that others can see. */

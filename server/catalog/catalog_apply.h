@@ -31,6 +31,7 @@ struct catalog_command {
     /* Their sleep. */
     uint64_t object, points;
     struct slice sha256;
+    bool sealed;
     struct catalog_part collection;
     /* Shards and their replicas. */
     uint64_t shard, member, to, from, parts, first_part, schema_version;

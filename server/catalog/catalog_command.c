@@ -135,14 +135,15 @@ static const struct command_kind kinds[] = {
     { "close", catalog_sleep_close, ON_COLLECTION, NULL,
       MEMBERS({ FIELD(name) }, { FIELD(revision) }, { FIELD(object) }) },
     { "sleep", catalog_sleep_apply, ON_COLLECTION, NULL,
-      MEMBERS({ FIELD(name) }, { FIELD(revision) }, { REQUIRED(points) }, { SHA256 }) },
+      MEMBERS({ FIELD(name) }, { FIELD(revision) }, { REQUIRED(points) }, { SHA256 },
+              { IF_SET(sealed) }) },
     { "reopen", catalog_sleep_reopen, ON_COLLECTION, NULL,
       MEMBERS({ FIELD(name) }, { REQUIRED(object) }) },
     { "forget", catalog_sleep_forget, 0, "unknown catalog command \"forget\"",
       MEMBERS({ REQUIRED(object) }) },
     { "adopt", catalog_sleep_adopt, 0, NULL,
       MEMBERS({ PART(collection) }, { REQUIRED(object), .min = 1 }, { REQUIRED(points) },
-              { SHA256 }) },
+              { SHA256 }, { IF_SET(sealed) }) },
 
     /* Shards. */
     { "move", catalog_replicas_move, ON_SHARD, "the move command lacks its nodes",

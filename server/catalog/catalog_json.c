@@ -84,6 +84,7 @@ static const struct json_key snapshot_keys[] = {
     { REQUIRED(stored_collection, first_shard) },
     { JSON_FIELD("points", struct stored_collection, sleep.points), .required = true },
     { REQUIRED(stored_collection, sha256), .min = DIGEST_HEX_LEN, .max = DIGEST_HEX_LEN },
+    { JSON_FIELD("sealed", struct stored_collection, sleep.is_sealed), .if_empty = JSON_LEFT_OUT },
 };
 static const struct json_type snapshot_type = { JSON_OBJECT_TYPE(struct stored_collection,
                                                                  snapshot_keys) };

@@ -22,7 +22,7 @@ enum shoal_err catalog_command_sleep(struct buf *out, struct slice name, uint64_
                                      uint64_t points, const char *sha256)
 {
     return CATALOG_PRINT(out, "sleep", .name = name, .revision = revision, .points = points,
-                         .sha256 = slice_from_str(sha256));
+                         .sha256 = slice_from_str(sha256), .sealed = true);
 }
 
 enum shoal_err catalog_command_reopen(struct buf *out, struct slice name, uint64_t object)
@@ -39,7 +39,8 @@ enum shoal_err catalog_command_adopt(struct buf *out, struct slice text,
                                      const struct catalog_sleep *sleep)
 {
     return CATALOG_PRINT(out, "adopt", .collection.text = text, .object = sleep->object,
-                         .points = sleep->points, .sha256 = slice_from_str(sleep->sha256));
+                         .points = sleep->points, .sha256 = slice_from_str(sleep->sha256),
+                         .sealed = sleep->is_sealed);
 }
 
 /* --- discarded objects ------------------------------------------------------------------------ */
@@ -114,6 +115,7 @@ enum shoal_err catalog_sleep_apply(struct catalog_map *m, struct catalog_command
     c->shards_len = 0;
     c->sleep.state = CATALOG_ASLEEP;
     c->sleep.points = cmd->points;
+    c->sleep.is_sealed = cmd->sealed;
     memcpy(c->sleep.sha256, cmd->sha256.data, cmd->sha256.len);
     cmd->result = m->epoch + 1;
     return SHOAL_OK;
@@ -175,7 +177,8 @@ enum shoal_err catalog_sleep_adopt(struct catalog_map *m, struct catalog_command
     struct catalog_sleep *sleep = &m->collections[catalog_map_place(m, cmd->name)]->sleep;
     *sleep = (struct catalog_sleep){ .state = CATALOG_ASLEEP,
                                      .object = cmd->object,
-                                     .points = cmd->points };
+                                     .points = cmd->points,
+                                     .is_sealed = cmd->sealed };
     memcpy(sleep->sha256, cmd->sha256.data, cmd->sha256.len);
     catalog_sleep_undiscard(m, cmd->object); /* It may have been this cluster's before. */
     return SHOAL_OK;

@@ -26,7 +26,7 @@
 #define CATALOG_DISCARDED_MAX 10000u
 
 /* Both are refused with SHOAL_ECONFLICT unless the collection has this revision. The value of
- * "close" is the new revision. */
+ * "close" is the new revision. "sleep" names a sealed copy, and needs CLUSTER_0_7. */
 enum shoal_err catalog_command_close(struct buf *out, struct slice name, uint64_t revision,
                                      uint64_t object);
 enum shoal_err catalog_command_sleep(struct buf *out, struct slice name, uint64_t revision,

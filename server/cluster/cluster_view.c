@@ -36,6 +36,12 @@ enum shoal_err cluster_ask_shards(struct gateway *g, const struct query_context 
                                   struct errbuf *why)
 {
     const uint64_t until_ns = clock_mono_ns(ctx->clock) + wait_ms * UINT64_C(1000000);
+    SCOPED(catalog_map_unref) struct catalog_map *m = gateway_map(g);
+    const struct catalog_collection *c = catalog_map_find(m, slice_from_str(collection));
+    if (c != NULL && catalog_is_asleep(c)) { /* A look at the cluster reads nothing of a store. */
+        *out = (struct query_info){ 0 };
+        return err_set(why, SHOAL_EUNAVAILABLE, "the collection `%s` sleeps", collection);
+    }
     return gateway_collection_info(g, slice_from_str(collection),
                                    until_ns < ctx->deadline_ns ? until_ns : ctx->deadline_ns,
                                    ctx->arena, out, why);

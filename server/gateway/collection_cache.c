@@ -182,26 +182,18 @@ static void set_embedders(const struct collection_settings *s, struct collection
     }
 }
 
-static enum shoal_err make_collection(struct collection_cache *cache, const struct catalog_map *m,
-                                      const struct catalog_collection *c, struct collection **out,
-                                      struct errbuf *why)
+/* Takes the channels over on success. */
+static enum shoal_err make_from_shards(struct collection_cache *cache,
+                                       const struct catalog_collection *c,
+                                       const struct collection_shard *shards,
+                                       struct new_channels *made, struct collection **out,
+                                       struct errbuf *why)
 {
-    struct collection_shard shards[COLLECTION_SHARDS_MAX];
     struct collection_settings settings;
     SCOPED(arena_release) struct arena arena = arena_make(SETTINGS_ARENA_MAX);
     SCOPED(strict_mode_free) struct strict_mode *rules = NULL;
-    SCOPED(free_channels) struct new_channels made = { .len = 0 };
-    assert(c->shards_len <= COLLECTION_SHARDS_MAX);
     TRY(settings_parse(slice_from_str(c->settings), &arena, &settings, why));
     TRY(strict_mode_new(settings.limits, &c->schema, &c->options, &rules, why));
-    const size_t shards_len = catalog_serving_len(c);
-    for (size_t i = 0; i < shards_len; i++) {
-        TRY(make_channel(cache, m, c, &c->shards[i], &made.list[i], why));
-        shards[i] = (struct collection_shard){ .id = c->shards[i].id,
-                                               .key = c->shards[i].key,
-                                               .slots_end = c->shards[i].slots_end,
-                                               .channel = made.list[made.len++] };
-    }
     struct collection_config config = {
         .name = slice_from_str(c->name),
         .local_only = settings.local_only,
@@ -216,7 +208,7 @@ static enum shoal_err make_collection(struct collection_cache *cache, const stru
         .chunk_words = (uint32_t)settings.chunk_words,
         .schema = &c->schema,
         .idf = idf_spaces(&c->schema, &c->options),
-        .shards_len = shards_len,
+        .shards_len = made->len,
         .shards = shards,
         .helpers = cache->config->helpers,
         .keyed = c->keyed,
@@ -227,8 +219,40 @@ static enum shoal_err make_collection(struct collection_cache *cache, const stru
     set_embedders(&settings, &config);
     TRY(collection_new(&config, out));
     rules = NULL; /* The collection owns them, and the channels. */
-    made.len = 0;
+    made->len = 0;
     return SHOAL_OK;
+}
+
+static enum shoal_err make_collection(struct collection_cache *cache, const struct catalog_map *m,
+                                      const struct catalog_collection *c, struct collection **out,
+                                      struct errbuf *why)
+{
+    struct collection_shard shards[COLLECTION_SHARDS_MAX];
+    SCOPED(free_channels) struct new_channels made = { .len = 0 };
+    assert(c->shards_len <= COLLECTION_SHARDS_MAX);
+    const size_t shards_len = catalog_serving_len(c);
+    for (size_t i = 0; i < shards_len; i++) {
+        TRY(make_channel(cache, m, c, &c->shards[i], &made.list[i], why));
+        shards[i] = (struct collection_shard){ .id = c->shards[i].id,
+                                               .key = c->shards[i].key,
+                                               .slots_end = c->shards[i].slots_end,
+                                               .channel = made.list[made.len++] };
+    }
+    return make_from_shards(cache, c, shards, &made, out, why);
+}
+
+enum shoal_err collection_cache_make_sealed(struct collection_cache *cache,
+                                            const struct catalog_collection *c,
+                                            struct sealed_collection *sealed,
+                                            struct collection **out, struct errbuf *why)
+{
+    struct collection_shard shards[COLLECTION_SHARDS_MAX];
+    SCOPED(free_channels) struct new_channels made = { .len = 0 };
+    for (size_t i = 0; i < sealed_collection_len(sealed); i++) {
+        TRY(sealed_collection_shard(sealed, i, &shards[i]));
+        made.list[made.len++] = shards[i].channel;
+    }
+    return make_from_shards(cache, c, shards, &made, out, why);
 }
 
 /* --- the cache ------------------------------------------------------------------------------ */

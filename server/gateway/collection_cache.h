@@ -4,13 +4,14 @@
  * One serves until a later map has another state of it, or other addresses of nodes; it is then
  * made anew, and the old one goes with its last user.
  *
- * Private to gateway.c. Threads: any. */
+ * Private to server/gateway/. Threads: any. */
 #ifndef SHOAL_SERVER_COLLECTION_CACHE_H
 #define SHOAL_SERVER_COLLECTION_CACHE_H
 
 #include "base/thread.h"
 #include "server/gateway/gateway_config.h"
 #include "server/gateway/readers_log.h"
+#include "server/gateway/sealed_collection.h"
 
 struct collection_cache {
     struct readers_log readers; /* Its listener comes first, as query/readers_change.h demands. */
@@ -32,5 +33,11 @@ void collection_cache_release(struct collection_cache *cache);
 SHOAL_MUST_CHECK enum shoal_err collection_cache_get(struct collection_cache *cache,
                                                      struct slice name, struct collection **out,
                                                      bool *is_asleep, struct errbuf *why);
+/* Makes a collection with the settings of `c` over sealed shards, and does not keep it. */
+SHOAL_MUST_CHECK enum shoal_err collection_cache_make_sealed(struct collection_cache *cache,
+                                                             const struct catalog_collection *c,
+                                                             struct sealed_collection *sealed,
+                                                             struct collection **out,
+                                                             struct errbuf *why);
 
 #endif

@@ -18,6 +18,7 @@
 #include "server/gateway/gateway_seal.h"
 #include "server/gateway/gateway_sleep.h"
 #include "server/gateway/peers.h"
+#include "server/gateway/sealed_shelf.h"
 
 #include <assert.h>
 #include <inttypes.h>
@@ -33,6 +34,11 @@
 struct gateway {
     struct gateway_config config;
     struct collection_cache collections;
+    struct sealed_shelf *shelf;
+    gateway_read_fn *read; /* NULL: no sleeping collection is read */
+    void *read_arg;
+    gateway_find_fn *find; /* may be NULL */
+    void *find_arg;
 };
 
 enum shoal_err gateway_check_zones(struct gateway *g, const struct zone_set *zones,
@@ -56,10 +62,23 @@ static enum shoal_err check_new_zones(struct gateway *g, struct slice list, stru
     return gateway_check_zones(g, &zones, why);
 }
 
+static enum shoal_err get_collection(struct gateway *g, struct slice name, struct collection **out,
+                                     bool *is_asleep, struct errbuf *why)
+{
+    const enum shoal_err rc = collection_cache_get(&g->collections, name, out, is_asleep, why);
+    return rc == SHOAL_ENOTFOUND && g->find != NULL ? g->find(g->find_arg, name, out, why) : rc;
+}
+
+void gateway_set_finder(struct gateway *g, gateway_find_fn *find, void *arg)
+{
+    g->find = find;
+    g->find_arg = arg;
+}
+
 static enum shoal_err look_up(struct gateway *g, struct slice name, struct collection **out,
                               bool *is_asleep, struct errbuf *why)
 {
-    const enum shoal_err rc = collection_cache_get(&g->collections, name, out, is_asleep, why);
+    const enum shoal_err rc = get_collection(g, name, out, is_asleep, why);
     if (rc == SHOAL_OK && gateway_check_zones(g, &(*out)->zones, why) != SHOAL_OK) {
         collection_unref(*out);
         *out = NULL;
@@ -88,19 +107,81 @@ enum shoal_err gateway_sealed_collection(struct gateway *g, struct slice name,
     return look_up(g, name, out, NULL, why);
 }
 
+/* Returns SHOAL_ECONFLICT if the collection is to be looked up again. */
+static enum shoal_err read_sleeper(struct gateway *g, struct slice name, uint64_t deadline_ns,
+                                   struct collection **out, struct errbuf *why)
+{
+    TRY(gateway_wake(&g->config, name, GATEWAY_READS, deadline_ns, why));
+    SCOPED(catalog_map_unref) struct catalog_map *m = gateway_map(g);
+    const struct catalog_collection *c = catalog_map_resolve(m, name);
+    if (c == NULL || !catalog_is_asleep(c) || !c->sleep.is_sealed) {
+        return SHOAL_ECONFLICT;
+    }
+    TRY(gateway_check_zones(g, &c->zones, why));
+    return g->read != NULL
+               ? g->read(g->read_arg, c, deadline_ns, out, why)
+               : err_set(why, SHOAL_EUNAVAILABLE,
+                         "the collection `%s` sleeps in a store, which only shoald can read",
+                         c->name);
+}
+
+static enum shoal_err look_up_any(struct gateway *g, struct slice name, uint64_t deadline_ns,
+                                  struct collection **out, struct errbuf *why)
+{
+    for (uint64_t now_ns = clock_mono_ns(g->config.clock); now_ns < deadline_ns;
+         now_ns = clock_mono_ns(g->config.clock)) {
+        bool is_asleep = false;
+        const enum shoal_err awake = look_up_unsealed(g, name, now_ns + SEAL_WAIT_NS, out,
+                                                      &is_asleep, why);
+        if (!is_asleep) {
+            return awake;
+        }
+        err_clear(why);
+        const enum shoal_err rc = read_sleeper(g, name, deadline_ns, out, why);
+        if (rc != SHOAL_ECONFLICT) {
+            return rc;
+        }
+        err_clear(why);
+    }
+    return err_set(why, SHOAL_ETIMEOUT, "the deadline has passed");
+}
+
 enum shoal_err gateway_collection(struct gateway *g, struct slice name, struct collection **out,
                                   struct errbuf *why)
 {
-    bool is_asleep = false;
-    enum shoal_err rc = look_up_unsealed(g, name, clock_mono_ns(g->config.clock) + SEAL_WAIT_NS,
-                                         out, &is_asleep, why);
-    if (!is_asleep) {
-        return rc;
+    return look_up_any(g, name, clock_mono_ns(g->config.clock) + WAKE_NS, out, why);
+}
+
+bool gateway_sleeps(struct gateway *g, struct slice name)
+{
+    SCOPED(catalog_map_unref) struct catalog_map *m = gateway_map(g);
+    const struct catalog_collection *c = catalog_map_resolve(m, name);
+    return c != NULL && catalog_is_asleep(c);
+}
+
+enum shoal_err gateway_prepare_read(struct gateway *g, struct slice name,
+                                    const struct session *session, uint64_t deadline_ns,
+                                    struct errbuf *why)
+{
+    SCOPED(collection_unref) struct collection *c = NULL;
+    if (!gateway_sleeps(g, name)) {
+        return SHOAL_OK;
     }
-    err_clear(why);
-    rc = gateway_wake(&g->config, name, GATEWAY_READS, clock_mono_ns(g->config.clock) + WAKE_NS,
-                      why);
-    return rc != SHOAL_OK ? rc : gateway_collection_if_awake(g, name, out, why);
+    if (session != NULL && session->len > 0) { /* Another gateway may have woken it for a write. */
+        TRY(directory_confirm(g->config.directory, deadline_ns, why));
+    }
+    return look_up_any(g, name, deadline_ns, &c, why);
+}
+
+struct sealed_shelf *gateway_shelf(struct gateway *g)
+{
+    return g->shelf;
+}
+
+void gateway_set_reader(struct gateway *g, gateway_read_fn *read, void *arg)
+{
+    g->read = read;
+    g->read_arg = arg;
 }
 
 void gateway_set_waker(struct gateway *g, gateway_wake_fn *wake, void *arg)
@@ -469,7 +550,8 @@ enum shoal_err gateway_collection_info(struct gateway *g, struct slice name, uin
     struct collection *c = NULL;
     const uint64_t revision = revision_of(g, name); /* before the shards are asked */
     /* Counts and sizes are no data, so a gateway outside the collection's zones tells them too. */
-    enum shoal_err rc = collection_cache_get(&g->collections, name, &c, NULL, why);
+    enum shoal_err rc = gateway_sleeps(g, name) ? look_up_any(g, name, deadline_ns, &c, why)
+                                                : get_collection(g, name, &c, NULL, why);
     if (rc != SHOAL_OK) {
         return rc;
     }
@@ -490,12 +572,16 @@ enum shoal_err gateway_collection_info(struct gateway *g, struct slice name, uin
 
 enum shoal_err gateway_new(const struct gateway_config *config, struct gateway **out)
 {
-    *out = mem_calloc(1, sizeof(**out));
-    if (*out == NULL) {
+    *out = NULL;
+    struct gateway *g = mem_calloc(1, sizeof(*g));
+    TRY_ALLOC(g);
+    g->config = *config;
+    collection_cache_init(&g->collections, &g->config);
+    if (sealed_shelf_new(&g->collections, &g->shelf) != SHOAL_OK) {
+        gateway_free(g);
         return SHOAL_ENOMEM;
     }
-    (*out)->config = *config;
-    collection_cache_init(&(*out)->collections, &(*out)->config);
+    *out = g;
     return SHOAL_OK;
 }
 
@@ -504,6 +590,7 @@ void gateway_free(struct gateway *g)
     if (g == NULL) {
         return;
     }
+    sealed_shelf_free(g->shelf);
     collection_cache_release(&g->collections);
     mem_free(g);
 }

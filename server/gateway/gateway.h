@@ -99,8 +99,8 @@ SHOAL_MUST_CHECK enum shoal_err gateway_collection(struct gateway *g, struct sli
 /* SHOAL_EDENIED: this process is outside the zones. gateway_collection checks the collection's. */
 SHOAL_MUST_CHECK enum shoal_err gateway_check_zones(struct gateway *g, const struct zone_set *zones,
                                                     struct errbuf *why);
-/* gateway_collection wakes a collection that sleeps, which takes a while. This one refuses it with
- * SHOAL_EUNAVAILABLE, as gateway_collection_info does. */
+/* gateway_collection gives a collection that sleeps with its sealed shards, or wakes one that has
+ * none. Both may take a while. This one refuses it with SHOAL_EUNAVAILABLE. */
 SHOAL_MUST_CHECK enum shoal_err gateway_collection_if_awake(struct gateway *g, struct slice name,
                                                             struct collection **out,
                                                             struct errbuf *why);
@@ -109,6 +109,23 @@ typedef enum shoal_err gateway_wake_fn(void *arg, const struct catalog_collectio
                                        uint64_t deadline_ns, struct errbuf *why);
 /* Call it before requests come. Without it no collection wakes. */
 void gateway_set_waker(struct gateway *g, gateway_wake_fn *wake, void *arg);
+/* Opens a collection that sleeps in sealed shards (sealed_shelf.h). SHOAL_ECONFLICT as above. */
+typedef enum shoal_err gateway_read_fn(void *arg, const struct catalog_collection *c,
+                                       uint64_t deadline_ns, struct collection **out,
+                                       struct errbuf *why);
+void gateway_set_reader(struct gateway *g, gateway_read_fn *read, void *arg);
+/* Tells whether the collection sleeps. A read then adds no index that it can do without. */
+bool gateway_sleeps(struct gateway *g, struct slice name);
+/* Gives a collection that the catalog lacks: an attached publication. If there is none either, it
+ * returns SHOAL_ENOTFOUND and leaves `why` alone. */
+typedef enum shoal_err gateway_find_fn(void *arg, struct slice name, struct collection **out,
+                                       struct errbuf *why);
+void gateway_set_finder(struct gateway *g, gateway_find_fn *find, void *arg);
+/* Comes before a read. If the collection sleeps in sealed shards, it opens them within the
+ * deadline, and makes sure that they have all that the session, which may be NULL, has seen. */
+SHOAL_MUST_CHECK enum shoal_err gateway_prepare_read(struct gateway *g, struct slice name,
+                                                     const struct session *session,
+                                                     uint64_t deadline_ns, struct errbuf *why);
 /* If the name is an alias, waits until the map has every change that was acknowledged before the
  * call. For another name it does so only after a pause (directory_catch_up). Writes and reads of
  * the latest state begin with it. SHOAL_EUNAVAILABLE. */

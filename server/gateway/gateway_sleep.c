@@ -5,8 +5,12 @@
 
 static bool is_ready(const struct catalog_collection *c, enum gateway_access access)
 {
-    return c == NULL || c->sleep.state == CATALOG_AWAKE ||
-           (access == GATEWAY_READS && !catalog_is_asleep(c));
+    if (c == NULL || c->sleep.state == CATALOG_AWAKE) {
+        return true;
+    }
+    return catalog_is_asleep(c)
+               ? c->sleep.is_sealed && (access == GATEWAY_READS || access == GATEWAY_LATEST)
+               : access == GATEWAY_READS || access == GATEWAY_FILES;
 }
 
 bool gateway_must_wake(const struct gateway_config *g, struct slice name,

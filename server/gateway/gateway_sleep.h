@@ -7,8 +7,12 @@
 
 #include "server/gateway/gateway_config.h"
 
-/* A read of the latest state needs what a write needs. */
-enum gateway_access { GATEWAY_READS, GATEWAY_WRITES };
+enum gateway_access {
+    GATEWAY_READS,  /* Any shards will do, also closed or sealed ones. */
+    GATEWAY_LATEST, /* A read of the latest state needs sealed shards, or those of a write. */
+    GATEWAY_FILES,  /* It needs shards on nodes. */
+    GATEWAY_WRITES
+};
 
 /* Tells whether gateway_wake would do anything. It never blocks. */
 bool gateway_must_wake(const struct gateway_config *g, struct slice name,

@@ -11,7 +11,8 @@
 
 struct picture {
     uint64_t id;
-    struct shard_snapshot *snapshot;
+    struct shard_snapshot *snapshot; /* It has one of these two. */
+    struct sealed_spool *spool;
     uint64_t used_ns;
     unsigned readers;
     bool ended; /* freed by the last reader */
@@ -64,6 +65,7 @@ static void picture_free(struct picture *p)
     if (p != NULL) {
         assert(p->readers == 0);
         shard_snapshot_end(p->snapshot);
+        sealed_spool_free(p->spool);
         mem_free(p);
     }
 }
@@ -107,6 +109,31 @@ void node_pictures_free(struct node_pictures *ps)
 
 /* --- use ------------------------------------------------------------------------------ */
 
+static enum shoal_err find_scratch(struct node_pictures *ps, char path[DISK_PATH_MAX],
+                                   struct errbuf *why)
+{
+    TRY(node_path(path, why, "%s/picture-%" PRIu64, ps->scratch, ps->next_path++));
+    return ps->config.disk->make_dir(ps->config.disk->arg, ps->scratch, why);
+}
+
+/* Takes *p over on success. */
+static enum shoal_err add_picture(struct node_pictures *ps, struct picture **p, uint64_t *id,
+                                  struct errbuf *why)
+{
+    (*p)->id = rand_u64(ps->config.rand);
+    (*p)->used_ns = now_ns(ps);
+    SCOPED_LOCK(&ps->mutex);
+    if (ps->len == NODE_PICTURES_MAX) {
+        return err_set(why, SHOAL_EBUSY, "%d snapshots are being taken here already; repeat later",
+                       NODE_PICTURES_MAX);
+    }
+    *id = (*p)->id;
+    (*p)->next = ps->list;
+    ps->list = TAKE(*p);
+    ps->len++;
+    return SHOAL_OK;
+}
+
 enum shoal_err node_picture_begin(struct node_pictures *ps, struct shard *shard,
                                   const struct snapshot_known *known, const atomic_bool *cancel,
                                   uint64_t *picture, struct snapshot_info *info, struct errbuf *why)
@@ -115,23 +142,27 @@ enum shoal_err node_picture_begin(struct node_pictures *ps, struct shard *shard,
     *picture = 0;
     SCOPED(picture_free) struct picture *p = mem_calloc(1, sizeof(*p));
     TRY_ALLOC(p);
-    TRY(node_path(path, why, "%s/picture-%" PRIu64, ps->scratch, ps->next_path++));
-    TRY(ps->config.disk->make_dir(ps->config.disk->arg, ps->scratch, why));
+    TRY(find_scratch(ps, path, why));
     TRY(shard_snapshot_begin(shard, path, known, cancel != NULL ? cancel : &ps->cancel,
                              &p->snapshot, why));
-    p->id = rand_u64(ps->config.rand);
-    p->used_ns = now_ns(ps);
-    SCOPED_LOCK(&ps->mutex);
-    if (ps->len == NODE_PICTURES_MAX) {
-        return err_set(why, SHOAL_EBUSY, "%d snapshots are being taken here already; repeat later",
-                       NODE_PICTURES_MAX);
-    }
     shard_snapshot_info(p->snapshot, info);
-    *picture = p->id;
-    p->next = ps->list;
-    ps->list = TAKE(p);
-    ps->len++;
-    return SHOAL_OK;
+    return add_picture(ps, &p, picture, why);
+}
+
+enum shoal_err node_picture_seal(struct node_pictures *ps, struct shard *shard,
+                                 const struct seal_config *config, uint64_t *picture,
+                                 struct snapshot_info *info, struct errbuf *why)
+{
+    char path[DISK_PATH_MAX];
+    struct seal_config own = *config;
+    own.cancel = &ps->cancel;
+    *picture = 0;
+    SCOPED(picture_free) struct picture *p = mem_calloc(1, sizeof(*p));
+    TRY_ALLOC(p);
+    TRY(find_scratch(ps, path, why));
+    TRY(sealed_spool_new(shard, &own, path, &p->spool, why));
+    sealed_spool_info(p->spool, info);
+    return add_picture(ps, &p, picture, why);
 }
 
 /* Mutex held. Takes it off the list; the caller frees it when nobody reads it. */
@@ -179,7 +210,9 @@ enum shoal_err node_picture_read(struct node_pictures *ps, uint64_t picture, siz
                        "this snapshot of a shard has ended; nobody read it for long, or the node "
                        "was restarted: repeat the request");
     }
-    const enum shoal_err rc = shard_snapshot_read(p->snapshot, member, offset, buf, len, why);
+    const enum shoal_err rc = p->spool != NULL
+                                  ? sealed_spool_read(p->spool, member, offset, buf, len, why)
+                                  : shard_snapshot_read(p->snapshot, member, offset, buf, len, why);
     release(ps, p);
     return rc;
 }

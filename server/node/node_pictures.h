@@ -10,6 +10,7 @@
 #include "base/disk.h"
 #include "base/json/json_type.h"
 #include "base/rand.h"
+#include "server/node/sealed_spool.h"
 #include "shard/snapshot.h"
 
 #include <stdatomic.h>
@@ -48,6 +49,11 @@ SHOAL_MUST_CHECK enum shoal_err node_picture_begin(struct node_pictures *ps, str
                                                    const struct snapshot_known *known,
                                                    const atomic_bool *cancel, uint64_t *picture,
                                                    struct snapshot_info *info, struct errbuf *why);
+/* The same for a picture that is a spool (sealed_spool.h). The config needs no sink or `cancel`. */
+SHOAL_MUST_CHECK enum shoal_err node_picture_seal(struct node_pictures *ps, struct shard *shard,
+                                                  const struct seal_config *config,
+                                                  uint64_t *picture, struct snapshot_info *info,
+                                                  struct errbuf *why);
 /* SHOAL_ENOTFOUND: it has ended. */
 SHOAL_MUST_CHECK enum shoal_err node_picture_read(struct node_pictures *ps, uint64_t picture,
                                                   size_t member, uint64_t offset, void *buf,

@@ -195,21 +195,32 @@ static void making_end(struct node_restores *r, const struct making *k)
     mutex_unlock(&r->mutex);
 }
 
+static enum shoal_err install(const struct shard_config *config, const struct shard_material *from,
+                              const atomic_bool *cancel, struct snapshot_info *out,
+                              struct errbuf *why)
+{
+    if (from->sealed != NULL) {
+        return sealed_install(config, from->sealed, true, cancel, out, why);
+    }
+    return from->is_spool ? sealed_spool_install(config, &from->members, cancel, out, why)
+                          : shard_snapshot_install(config, &from->members, cancel, out, why);
+}
+
 static enum shoal_err make(struct node_restores *r, const struct shard_config *config,
-                           const struct snapshot_source *source, struct snapshot_info *out,
+                           const struct shard_material *source, struct snapshot_info *out,
                            struct errbuf *why)
 {
     const struct disk *disk = r->config->disk;
     struct piece_source pieces = { .r = r, .shard = config->id, .fd = -1 };
-    struct snapshot_source from = *source;
-    from.is_new_shard = true;
-    if (from.read == NULL) {
-        from.read = read_piece;
-        from.arg = &pieces;
+    struct shard_material from = *source;
+    from.members.is_new_shard = true;
+    if (from.members.read == NULL) {
+        from.members.read = read_piece;
+        from.members.arg = &pieces;
     }
     TRY(disk->make_dir(disk->arg, r->aside, why));
     TRY(disk->remove_tree(disk->arg, config->dir, why)); /* of an attempt that was cut short */
-    const enum shoal_err rc = shard_snapshot_install(config, &from, &r->cancel, out, why);
+    const enum shoal_err rc = install(config, &from, &r->cancel, out, why);
     if (pieces.fd >= 0) {
         close(pieces.fd);
     }
@@ -219,7 +230,7 @@ static enum shoal_err make(struct node_restores *r, const struct shard_config *c
 }
 
 enum shoal_err node_restore(struct node_restores *r, uint64_t shard,
-                            const struct snapshot_source *source, uint64_t deadline_ns,
+                            const struct shard_material *source, uint64_t deadline_ns,
                             struct snapshot_info *out, struct errbuf *why)
 {
     char dir[DISK_PATH_MAX];
@@ -242,7 +253,7 @@ enum shoal_err node_restore(struct node_restores *r, uint64_t shard,
     }
     const enum shoal_err rc = make(r, &config, source, out, why);
     making_end(r, &k);
-    if (source->read == NULL) {
+    if (source->members.read == NULL) {
         (void)r->config->disk->remove_tree(r->config->disk->arg, pieces, NULL);
     }
     return rc == SHOAL_OK ? rc : err_prefix(why, rc, "restoring shard %" PRIu64, shard);

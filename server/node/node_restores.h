@@ -14,6 +14,7 @@
 #define SHOAL_SERVER_NODE_RESTORES_H
 
 #include "server/node/node.h"
+#include "server/node/sealed_spool.h"
 #include "shard/snapshot.h"
 
 struct node_restores;
@@ -30,9 +31,15 @@ void node_restores_free(struct node_restores *r); /* no call is under way; NULL 
 SHOAL_MUST_CHECK enum shoal_err node_restore_put(struct node_restores *r, uint64_t shard,
                                                  size_t member, uint64_t offset, struct slice bytes,
                                                  uint64_t deadline_ns, struct errbuf *why);
-/* Makes the shard aside from the source; `source->read` NULL: from the pieces that were put. */
+/* What a shard is made of. */
+struct shard_material {
+    struct snapshot_source members;     /* Without `read` they are the pieces that were put. */
+    bool is_spool;                      /* The members are those of sealed_spool.h. */
+    const struct sealed_source *sealed; /* It takes the place of the members. May be NULL. */
+};
+/* Makes the shard aside. */
 SHOAL_MUST_CHECK enum shoal_err node_restore(struct node_restores *r, uint64_t shard,
-                                             const struct snapshot_source *source,
+                                             const struct shard_material *source,
                                              uint64_t deadline_ns, struct snapshot_info *out,
                                              struct errbuf *why);
 /* Before a shard of a restored collection is opened at <data>/shards/<id>: brings it there if it

@@ -22,6 +22,7 @@ struct picture_request {
     uint64_t shard;
     struct sleep_turn wanted;
     struct snapshot_known known;
+    bool seals, is_publication;
 };
 
 static enum shoal_err answer_snapshot(void *node, struct rpc_call *call, struct errbuf *why)
@@ -36,8 +37,12 @@ static enum shoal_err answer_snapshot(void *node, struct rpc_call *call, struct 
         TRY(node__check_zones(h, call->exchange->zone, false, why));
     }
     TRY(node_sleep_catch_up(h, request->wanted, call->deadline_ns, why));
-    TRY(node_picture_begin(n->pictures, node_shard_get(h), &request->known, NULL, &out->id, &info,
-                           why));
+    const struct seal_config seal = { .is_publication = request->is_publication,
+                                      .deadline_ns = call->deadline_ns };
+    TRY(request->seals
+            ? node_picture_seal(n->pictures, node_shard_get(h), &seal, &out->id, &info, why)
+            : node_picture_begin(n->pictures, node_shard_get(h), &request->known, NULL, &out->id,
+                                 &info, why));
     out->turn = request->wanted.turn;
     out->applied = info.applied;
     out->points = info.points;
@@ -54,6 +59,8 @@ static const struct json_key request_keys[] = {
     { JSON_FIELD("closed", struct picture_request, wanted.is_closed) },
     { JSON_FIELD("salt", struct picture_request, known.salt) },
     { JSON_FIELD_LIST("known", struct picture_request, known.stamps, known.len, json_u64_type) },
+    { JSON_FIELD("seals", struct picture_request, seals), .if_empty = JSON_LEFT_OUT },
+    { JSON_FIELD("publishes", struct picture_request, is_publication), .if_empty = JSON_LEFT_OUT },
 };
 static const struct json_type request_type = { JSON_OBJECT_TYPE(struct picture_request,
                                                                 request_keys) };
@@ -85,7 +92,7 @@ const struct rpc node_snapshot_end_rpc = { .name = "shard.snapshot_end",
 /* Another process sends only the list of members, after their pieces. */
 struct install_request {
     uint64_t shard;
-    struct snapshot_source source;
+    struct shard_material source;
 };
 
 static enum shoal_err answer_restore(void *node, struct rpc_call *call, struct errbuf *why)
@@ -97,7 +104,9 @@ static enum shoal_err answer_restore(void *node, struct rpc_call *call, struct e
 
 static const struct json_key restore_keys[] = {
     { JSON_FIELD("shard", struct install_request, shard), .required = true },
-    { NODE_PICTURE_MEMBERS(struct install_request, source.members, source.members_len) },
+    { NODE_PICTURE_MEMBERS(struct install_request, source.members.members,
+                           source.members.members_len) },
+    { JSON_FIELD("spool", struct install_request, source.is_spool), .if_empty = JSON_LEFT_OUT },
 };
 static const struct json_type restore_type = { JSON_OBJECT_TYPE(struct install_request,
                                                                 restore_keys) };
@@ -152,7 +161,8 @@ static enum shoal_err pass_piece(struct shard_files *f, enum wire_kind kind,
 enum shoal_err shard_files_begin(struct shard_files *f, uint64_t shard, struct shard_picture *out,
                                  struct errbuf *why)
 {
-    const struct picture_request request = { shard, f->turn, f->known };
+    const struct picture_request request = { shard, f->turn, f->known, f->seals,
+                                             f->is_publication };
     struct arena arena = arena_make(REPLY_ARENA_MAX);
     const struct rpc_call call = { &node_snapshot_rpc, &request, out, .arena = &arena };
     *out = (struct shard_picture){ 0 };
@@ -207,13 +217,43 @@ static enum shoal_err send_members(struct shard_files *f, uint64_t shard,
     return SHOAL_OK;
 }
 
+struct shard_delivery {
+    struct shard_files *f;
+    struct install_request request;
+};
+
+static enum shoal_err ask_to_install(const struct shard_delivery *i, struct errbuf *why)
+{
+    struct snapshot_info info;
+    return ask(i->f, (struct rpc_call){ &node_restore_rpc, &i->request, .reply = &info }, why);
+}
+
+/* A spool_send_fn. */
+static enum shoal_err install_members(void *installation, const struct snapshot_source *members,
+                                      struct errbuf *why)
+{
+    struct shard_delivery *i = installation;
+    i->request.source.members = *members;
+    if (i->f->node == NULL) {
+        TRY(send_members(i->f, i->request.shard, members, why));
+    }
+    return ask_to_install(i, why);
+}
+
 enum shoal_err shard_files_restore(struct shard_files *f, uint64_t shard,
                                    const struct snapshot_source *source, struct errbuf *why)
 {
-    const struct install_request request = { shard, *source };
-    struct snapshot_info info;
-    if (f->node == NULL) {
-        TRY(send_members(f, shard, source, why));
+    return install_members(&(struct shard_delivery){ f, { .shard = shard } }, source, why);
+}
+
+enum shoal_err shard_files_unseal(struct shard_files *f, uint64_t shard,
+                                  const struct sealed_source *source, struct errbuf *why)
+{
+    struct shard_delivery i = { f, { .shard = shard } };
+    if (f->node != NULL) {
+        i.request.source.sealed = source;
+        return ask_to_install(&i, why);
     }
-    return ask(f, (struct rpc_call){ &node_restore_rpc, &request, .reply = &info }, why);
+    i.request.source.is_spool = true;
+    return sealed_spool_send(source, install_members, &i, why);
 }

@@ -2,13 +2,14 @@
  * pieces for shards that it makes. The node of this process is called, others are asked over the
  * wire. Nothing larger than a piece is in memory.
  *
- * Threads: one at a time. */
+ * Threads: one at a time, but several may call shard_files_read. */
 #ifndef SHOAL_SERVER_SHARD_FILES_H
 #define SHOAL_SERVER_SHARD_FILES_H
 
 #include "query/channel.h"
 #include "server/node/node.h"
 #include "server/node/node_sleep.h"
+#include "server/node/sealed_spool.h"
 #include "shard/snapshot.h"
 
 #define SHARD_FILES_PIECE (4u << 20)
@@ -21,6 +22,9 @@ struct shard_files {
     uint64_t deadline_ns;
     struct sleep_turn turn; /* that the shard must have when its picture begins */
     struct snapshot_known known;
+    /* Its picture is a spool (sealed_spool.h), which needs CLUSTER_0_7. */
+    bool seals;
+    bool is_publication;
 };
 
 struct shard_picture {
@@ -45,5 +49,9 @@ void shard_files_end(struct shard_files *f, struct shard_picture *p);
 SHOAL_MUST_CHECK enum shoal_err shard_files_restore(struct shard_files *f, uint64_t shard,
                                                     const struct snapshot_source *source,
                                                     struct errbuf *why);
+/* The same from a sealed shard, whose objects this process fetches. It needs CLUSTER_0_7. */
+SHOAL_MUST_CHECK enum shoal_err shard_files_unseal(struct shard_files *f, uint64_t shard,
+                                                   const struct sealed_source *source,
+                                                   struct errbuf *why);
 
 #endif

@@ -274,15 +274,18 @@ static enum shoal_err wake(struct call *call)
 {
     const struct gateway_config *g = gateway_parts(call->gateway);
     const struct slice name = call_collection_name(call);
-    const enum gateway_access access = has_flag(call, OPERATION_READS) && !call->options.latest
-                                           ? GATEWAY_READS
-                                           : GATEWAY_WRITES;
-    if (name.len == 0 || has_flag(call, OPERATION_LETS_SLEEP) ||
-        !gateway_must_wake(g, name, access)) {
+    const enum gateway_access reading = call->options.latest ? GATEWAY_LATEST : GATEWAY_READS;
+    const enum gateway_access access = has_flag(call, OPERATION_READS) ? reading : GATEWAY_WRITES;
+    if (name.len == 0 || has_flag(call, OPERATION_LETS_SLEEP)) {
         return SHOAL_OK;
     }
-    return call_may_wait(call) ? gateway_wake(g, name, access, call->ctx.deadline_ns, &call->why)
-                               : SHOAL_EBUSY;
+    if (gateway_must_wake(g, name, access)) {
+        TRY(call_may_wait(call) ? gateway_wake(g, name, access, call->ctx.deadline_ns, &call->why)
+                                : SHOAL_EBUSY);
+    }
+    return access == GATEWAY_WRITES ? SHOAL_OK
+                                    : gateway_prepare_read(call->gateway, name, call->ctx.session,
+                                                           call->ctx.deadline_ns, &call->why);
 }
 
 static enum shoal_err await_points(struct call *call, struct slice name, uint64_t deadline_ns,

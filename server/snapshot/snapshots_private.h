@@ -2,6 +2,7 @@
  *     snapshots.c          life, names and files
  *     snapshots_take.c     from shards to a file
  *     snapshots_recover.c  from a file to shards
+ *     snapshots_sealed.c   from a sealed collection to a file
  *     snapshots_obey.c     what has happened since the file was made
  *     snapshots_shard.c    what a restore of one shard checks
  *     snapshots_replicas.c the other replicas of those shards */
@@ -16,6 +17,7 @@
 #include "server/snapshot/archive.h"
 #include "server/snapshot/snapshots.h"
 #include "server/snapshot/snapshots_obey.h"
+#include "server/snapshot/snapshots_sealed.h"
 
 /* Parameters of one collection, and a command with them. */
 #define SNAPSHOTS_COMMAND_MAX (2u << 20)
@@ -90,6 +92,10 @@ enum shoal_err snapshots__find_shard(const struct catalog_collection *c, size_t 
 enum shoal_err snapshots__check_shard(const struct archive_collection *from,
                                       const struct catalog_collection *c, size_t shard,
                                       struct errbuf *why);
+
+/* Adds a sealed collection with all its shards to a file. */
+enum shoal_err snapshots__put_sealed(struct snapshots *s, struct archive_writer *w,
+                                     const struct sealed_image *image, struct errbuf *why);
 
 /* A new name for a snapshot. */
 void snapshots__name(const struct snapshots *s, struct slice collection, size_t shard,

@@ -24,6 +24,7 @@ struct recovering {
     size_t shard; /* its number, or SNAPSHOT_WHOLE */
     uint64_t deadline_ns;
     struct archive *archive;
+    const struct sealed_image *image; /* takes the place of the archive; may be NULL */
     const struct archive_collection *from;
     uint64_t replaces;   /* that shard, or the first of the collection with the name; 0: none */
     uint64_t made;       /* the first of the new shards */
@@ -349,17 +350,27 @@ static enum shoal_err read_member(void *arg, size_t member, uint64_t offset, voi
     return archive_read(s->archive, s->shard->offsets[member] + offset, buf, len, why);
 }
 
-static enum shoal_err restore_shard(struct recovering *r, const struct catalog_map *m, size_t i,
-                                    const struct catalog_shard *shard, struct errbuf *why)
+static enum shoal_err send_shard(const struct recovering *r, struct shard_files *f, size_t i,
+                                 uint64_t id, struct errbuf *why)
 {
+    if (r->image != NULL) {
+        const struct sealed_source sealed = { r->image->head->shards[i].head, r->image->place };
+        return shard_files_unseal(f, id, &sealed, why);
+    }
     struct shard_source from = { .archive = r->archive, .shard = &r->from->shards[i] };
     const struct snapshot_source source = { .read = read_member,
                                             .arg = &from,
                                             .members = from.shard->members,
                                             .members_len = from.shard->members_len };
+    return shard_files_restore(f, id, &source, why);
+}
+
+static enum shoal_err restore_shard(struct recovering *r, const struct catalog_map *m, size_t i,
+                                    const struct catalog_shard *shard, struct errbuf *why)
+{
     struct shard_files f;
     TRY(snapshots__files(r->s, m, shard->replicas[0].node, r->deadline_ns, &f, why));
-    const enum shoal_err rc = shard_files_restore(&f, shard->id, &source, why);
+    const enum shoal_err rc = send_shard(r, &f, i, shard->id, why);
     snapshots__files_release(&f);
     return rc;
 }
@@ -431,6 +442,16 @@ give_up:
     return rc;
 }
 
+static enum shoal_err carry_out(struct recovering *r, struct catalog_create *create,
+                                struct errbuf *why)
+{
+    snapshots__pending_begin(r->s, &r->pending);
+    enum shoal_err rc = step_prepare(r, create, why);
+    rc = rc == SHOAL_OK ? install(r, create->settings, why) : rc;
+    snapshots__pending_end(r->s, &r->pending);
+    return rc;
+}
+
 static enum shoal_err recover(struct recovering *r, const char *path, struct slice sha256,
                               struct warning *warning, struct errbuf *why)
 {
@@ -454,23 +475,49 @@ static enum shoal_err recover(struct recovering *r, const char *path, struct sli
     TRY(r->shard == SNAPSHOT_WHOLE ? plan_collection(r, m, &create, why)
                                    : plan_shard(r, m, &create, why));
     TRY(verify(r, path, sha256, why));
-    snapshots__pending_begin(r->s, &r->pending);
-    enum shoal_err rc = step_prepare(r, &create, why);
-    rc = rc == SHOAL_OK ? install(r, create.settings, why) : rc;
-    snapshots__pending_end(r->s, &r->pending);
-    return rc;
+    return carry_out(r, &create, why);
+}
+
+static struct recovering begin_waking(struct snapshots *s, const struct catalog_collection *asleep,
+                                      uint64_t deadline_ns)
+{
+    return (struct recovering){ .s = s,
+                                .name = slice_from_str(asleep->name),
+                                .shard = SNAPSHOT_WHOLE,
+                                .deadline_ns = deadline_ns,
+                                .replaces = asleep->shards[0].id,
+                                .wakes = true };
 }
 
 enum shoal_err snapshots_wake(struct snapshots *s, const struct catalog_collection *asleep,
                               const char *path, uint64_t deadline_ns, struct errbuf *why)
 {
-    struct recovering r = { .s = s,
-                            .name = slice_from_str(asleep->name),
-                            .shard = SNAPSHOT_WHOLE,
-                            .deadline_ns = deadline_ns,
-                            .replaces = asleep->shards[0].id,
-                            .wakes = true };
+    struct recovering r = begin_waking(s, asleep, deadline_ns);
     return recover(&r, path, slice_from_str(asleep->sleep.sha256), NULL, why);
+}
+
+enum shoal_err snapshots_wake_sealed(struct snapshots *s, const struct catalog_collection *asleep,
+                                     const struct sealed_image *image, uint64_t deadline_ns,
+                                     struct errbuf *why)
+{
+    const struct collection_head *head = image->head;
+    struct archive_shard shards[COLLECTION_SHARDS_MAX];
+    struct catalog_create create = { .shards_len = 0 };
+    for (size_t i = 0; i < head->shards_len; i++) {
+        shards[i] = (struct archive_shard){ .key = head->shards[i].key,
+                                            .slots_end = head->shards[i].slots_end };
+    }
+    const struct archive_collection from = { .name = asleep->name,
+                                             .settings = asleep->settings,
+                                             .schema = head->schema,
+                                             .shards = shards,
+                                             .shards_len = head->shards_len };
+    struct recovering r = begin_waking(s, asleep, deadline_ns);
+    r.image = image;
+    r.from = &from;
+    SCOPED(catalog_map_unref) struct catalog_map *m = directory_map(s->config.directory);
+    TRY(plan_collection(&r, m, &create, why));
+    return carry_out(&r, &create, why);
 }
 
 enum shoal_err snapshots_recover(struct snapshots *s, struct slice collection, size_t shard,

@@ -7,6 +7,7 @@
 #include "server/catalog/catalog_split.h"
 #include "server/catalog/refusals.h"
 #include "server/catalog/settings.h"
+#include "server/directory/directory_version.h"
 #include "server/directory/protection_log.h"
 #include "server/directory/vitals.h"
 #include "server/documents/move_lock.h"
@@ -30,14 +31,22 @@
 #define MAP_LAG_NS UINT64_C(1000000000)
 #define SPLIT_END_NS UINT64_C(30000000000)
 
+/* What is kept of a collection that is sealed, instead of a file. */
+struct collection_sealing {
+    const struct seal_order *order;
+    struct buf heads[COLLECTION_SHARDS_MAX];
+    struct buf *out;
+};
+
 /* Any replica of a shard will do that has the latest state. A node that fails is asked no more, for
  * any shard. When it does so while its picture is copied, the file has a part of it already, and is
  * begun anew. The file is also begun anew when a collection is dropped, made anew, split or moved
  * while it is taken. */
 struct taking {
     struct snapshots *s;
-    struct catalog_map *map; /* from when the present collection was begun */
-    struct archive_writer *w;
+    struct catalog_map *map;  /* from when the present collection was begun */
+    struct archive_writer *w; /* It has one of these two. */
+    struct collection_sealing *sealing;
     char *room;                         /* of a piece */
     const struct snapshot_reuse *reuse; /* may be NULL */
     uint64_t deadline_ns;
@@ -140,6 +149,65 @@ static enum shoal_err copy_picture(struct taking *t, struct shard_files *f,
     return rc;
 }
 
+struct spool_reading {
+    struct shard_files *f;
+    const struct shard_picture *p;
+    atomic_bool has_failed;
+};
+
+static enum shoal_err read_spool(struct spool_reading *r, size_t member, uint64_t offset,
+                                 uint64_t bytes, struct buf *out, struct errbuf *why)
+{
+    TRY(buf_reserve(out, bytes));
+    for (uint64_t at = 0; at < bytes; at += SHARD_FILES_PIECE) {
+        const size_t n = min_u64(bytes - at, SHARD_FILES_PIECE);
+        const enum shoal_err rc = shard_files_read(r->f, r->p, member, offset + at,
+                                                   out->data + out->len, n, why);
+        if (rc != SHOAL_OK) {
+            atomic_store(&r->has_failed, true);
+            return err_prefix(why, SHOAL_EUNAVAILABLE, "a sealed shard cannot be read");
+        }
+        out->len += n;
+    }
+    return SHOAL_OK;
+}
+
+static enum shoal_err read_object(void *reading, const struct spooled_object *object,
+                                  struct buf *out, struct errbuf *why)
+{
+    return read_spool(reading, SPOOL_OBJECTS, object->offset, object->bytes, out, why);
+}
+
+static enum shoal_err store_spool(struct taking *t, struct spool_reading *r, size_t number,
+                                  struct errbuf *why)
+{
+    struct buf *head = &t->sealing->heads[number];
+    SCOPED(buf_release) struct buf list = buf_make(SPOOL_LIST_BYTES_MAX);
+    if (r->p->members_len != SPOOL_MEMBERS_LEN) {
+        return err_set(why, SHOAL_EPROTO, "a node has not sealed its shard");
+    }
+    buf_release(head);
+    *head = buf_make(SEALED_HEAD_BYTES_MAX);
+    TRY(read_spool(r, SPOOL_HEAD, 0, r->p->members[SPOOL_HEAD].bytes, head, why));
+    TRY(read_spool(r, SPOOL_LIST, 0, r->p->members[SPOOL_LIST].bytes, &list, why));
+    TRY(sealed_spool_check(buf_slice(&list), why));
+    const struct sealed_batch batch = { .objects = (const void *)list.data,
+                                        .len = list.len / sizeof(*batch.objects),
+                                        .read = read_object,
+                                        .arg = r };
+    return t->sealing->order->store(t->sealing->order->arg, &batch, why);
+}
+
+static enum shoal_err copy_spool(struct taking *t, struct shard_files *f,
+                                 const struct shard_picture *p, size_t number, bool *of_node,
+                                 struct errbuf *why)
+{
+    struct spool_reading reading = { .f = f, .p = p };
+    const enum shoal_err rc = store_spool(t, &reading, number, why);
+    *of_node = atomic_load(&reading.has_failed);
+    return rc;
+}
+
 /* One picture at a time: it keeps segments that are merged away meanwhile. A member's header has
  * the shard's number, so that is in the salt, beside the replica. */
 static enum shoal_err take_from(struct taking *t, const struct catalog_shard *shard, size_t number,
@@ -159,6 +227,8 @@ static enum shoal_err take_from(struct taking *t, const struct catalog_shard *sh
         return rc;
     }
     f.turn = t->turn;
+    f.seals = t->sealing != NULL;
+    f.is_publication = f.seals && t->sealing->order->is_publication;
     f.known = (struct snapshot_known){ hash64_seeded(&node, sizeof(node), number), stamps,
                                        kept_len };
     rc = shard_files_begin(&f, shard->id, &p, why);
@@ -167,7 +237,8 @@ static enum shoal_err take_from(struct taking *t, const struct catalog_shard *sh
     }
     *of_node = false;
     t->points += p.points;
-    rc = copy_picture(t, &f, &p, of_node, why);
+    rc = f.seals ? copy_spool(t, &f, &p, number, of_node, why)
+                 : copy_picture(t, &f, &p, of_node, why);
     t->again = *of_node;
 done:
     shard_files_end(&f, &p);
@@ -325,8 +396,10 @@ static enum shoal_err take_collection(struct taking *t, const struct catalog_col
     SCOPED(cluster_lock_release) struct cluster_lock lock = { .directory = NULL };
     TRY(seal_await(t->s->config.directory, slice_from_str(c->name), t->deadline_ns, why));
     TRY(make_ready(t, c, &lock, why));
-    enum shoal_err rc = archive_put_collection(t->w, slice_from_str(c->name),
-                                               slice_from_str(c->settings), &c->schema, why);
+    enum shoal_err rc = t->w == NULL
+                            ? SHOAL_OK
+                            : archive_put_collection(t->w, slice_from_str(c->name),
+                                                     slice_from_str(c->settings), &c->schema, why);
     if (rc == SHOAL_OK && t->only != SNAPSHOT_WHOLE) {
         rc = snapshots__find_shard(c, t->only, why);
     }
@@ -349,7 +422,7 @@ static enum shoal_err take_collection(struct taking *t, const struct catalog_col
 static enum shoal_err look_up(struct taking *t, struct slice name,
                               const struct catalog_collection **out, struct errbuf *why)
 {
-    const enum shoal_err rc = gateway_wake(gateway_parts(t->s->config.gateway), name, GATEWAY_READS,
+    const enum shoal_err rc = gateway_wake(gateway_parts(t->s->config.gateway), name, GATEWAY_FILES,
                                            t->deadline_ns, why);
     catalog_map_unref(t->map);
     t->map = directory_map(t->s->config.directory);
@@ -397,6 +470,29 @@ static enum shoal_err write_archive(struct taking *t, struct slice collection, c
     return archive_finish(w, &out->bytes, out->sha256, why);
 }
 
+static enum shoal_err seal_collection(struct taking *t, struct slice name, struct errbuf *why)
+{
+    struct directory *d = t->s->config.directory;
+    struct head_shard shards[COLLECTION_SHARDS_MAX];
+    const uint64_t taken_us = protection_log_now(d) - 1; /* as in write_archive */
+    TRY(take_all(t, name, why));
+    const struct catalog_collection *c = catalog_map_find(t->map, name);
+    const struct collection_head head = { .name = name,
+                                          .settings = slice_from_str(c->settings),
+                                          .schema = c->schema,
+                                          .keyed = c->keyed,
+                                          .taken_us = taken_us,
+                                          .cluster = directory_cluster(d),
+                                          .shards = shards,
+                                          .shards_len = catalog_serving_len(c) };
+    for (size_t i = 0; i < head.shards_len; i++) {
+        shards[i] = (struct head_shard){ .key = c->shards[i].key,
+                                         .slots_end = c->shards[i].slots_end,
+                                         .head = buf_slice(&t->sealing->heads[i]) };
+    }
+    return collection_head_encode(&head, t->sealing->out);
+}
+
 /* `t` says what is wanted. */
 static enum shoal_err take(struct taking t, struct slice collection, char path[DISK_PATH_MAX],
                            struct snapshot_file *out, struct errbuf *why)
@@ -415,7 +511,8 @@ static enum shoal_err take(struct taking t, struct slice collection, char path[D
         t.again = false;
         t.is_outdated = false;
         err_clear(why);
-        rc = write_archive(&t, collection, path, out, why);
+        rc = t.sealing != NULL ? seal_collection(&t, collection, why)
+                               : write_archive(&t, collection, path, out, why);
     } while (rc != SHOAL_OK && (t.is_outdated ? tries++ < TRIES : t.again));
     out->points = t.points;
     catalog_map_unref(t.map);
@@ -432,6 +529,35 @@ enum shoal_err snapshots_take(struct snapshots *s, struct slice collection,
         .s = s, .deadline_ns = deadline_ns, .only = SNAPSHOT_WHOLE, .reuse = reuse
     };
     return take(t, collection, path, out, why);
+}
+
+enum shoal_err snapshots_seal(struct snapshots *s, const struct seal_order *order, struct buf *head,
+                              struct errbuf *why)
+{
+    struct collection_sealing sealing = { .order = order, .out = head };
+    const struct taking t = { .s = s,
+                              .deadline_ns = order->deadline_ns,
+                              .only = SNAPSHOT_WHOLE,
+                              .sealing = &sealing,
+                              .is_file = order->is_publication };
+    struct snapshot_file file;
+    char path[DISK_PATH_MAX];
+    assert(order->collection.len > 0);
+    TRY(snapshots_check_sealing(s, why));
+    const enum shoal_err rc = take(t, order->collection, path, &file, why);
+    for (size_t i = 0; i < COLLECTION_SHARDS_MAX; i++) {
+        buf_release(&sealing.heads[i]);
+    }
+    return rc;
+}
+
+enum shoal_err snapshots_check_sealing(struct snapshots *s, struct errbuf *why)
+{
+    return directory_version(s->config.directory) >= CLUSTER_0_7
+               ? SHOAL_OK
+               : err_set(why, SHOAL_ECONFLICT,
+                         "the cluster still has processes of an earlier release; repeat when all "
+                         "are upgraded");
 }
 
 enum shoal_err snapshots_create(struct snapshots *s, struct slice collection, size_t shard,

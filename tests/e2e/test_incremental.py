@@ -78,7 +78,11 @@ def test_a_bucket_copies_the_parts_of_a_backup_and_then_of_the_last_sleep(tmp_pa
     with Bucket() as bucket, Shoald(tmp_path / "a", args=["--backup-to", "s3://bucket/p/"],
                                     env=bucket.environment()) as server:
         fill(server)
+        sleep(server)
+        server.ok("POST", "/v1/snapshots")  # Only a backup of a sleeper has sealed parts.
+        server.ok("POST", "/v1/collections/c/wake")
         server.ok("POST", "/v1/snapshots")
+        until(lambda: not any("/sleeping/" in path for path in list(bucket.objects)), [server])
         for new in 1, 3:
             write(server, [new])
             bucket.writes.clear()

@@ -91,7 +91,7 @@ def held(bucket, method, work):
             go_on.set()
 
 
-def test_listing_does_not_wake_it_and_a_search_does(server):
+def test_listing_and_searching_do_not_wake_it_and_a_write_does(server):
     make(server, "c", shard_number=2)
     server.ok("PUT", "/collections/c/index?wait=true",
               {"field_name": "n", "field_schema": "integer"})
@@ -112,6 +112,9 @@ def test_listing_does_not_wake_it_and_a_search_does(server):
     until(lambda: "shoal_collections_sleeping 1" in server.ok("GET", "/metrics"), [server])
     found = server.ok("POST", "/collections/other/points/query", {"query": [1, 0], "limit": 2})
     assert [p["id"] for p in found["points"]] == [4, 3]
+    assert list(server.ok("GET", "/collections/c")["payload_schema"]) == ["n"]
+    assert sleeping(server) == {"c": 5}
+    write(server, "other", 5)
     assert sleeping(server) == {}
     assert list(server.ok("GET", "/collections/c")["payload_schema"]) == ["n"]
 
@@ -144,7 +147,7 @@ def test_a_kill_while_it_falls_asleep_sleeps_or_wakes(server, bucket):
     server.kill()
     server.start()
     until(lambda: not list(server.data.glob("shards/*/closed")), [server])
-    with held(bucket, "GET", lambda: count(server, "c")):
+    with held(bucket, "GET", lambda: server.ok("POST", "/v1/collections/c/wake")):
         server.kill()
     server.start()
     assert count(server, "c") == 6
@@ -200,11 +203,17 @@ def test_lost_and_damaged_objects_are_named_and_a_backup_mends_them(tmp_path):
         damaged.write_bytes(b"other bytes")
         twin, = store.glob(f"parts/*/{damaged.suffix[1:]}")  # It would repair the snapshot.
         twin.unlink()
-        for path in store.glob("sleeping/*.json"):
+        twins = {}
+        for path in store.glob("sleeping/*"):
             if path.name[:16] != damaged.name[:16]:
+                if path.read_bytes().startswith(b"SHOALSC1"):  # Reads begin with this part.
+                    root, = store.glob(f"parts/*/{path.suffix[1:]}")
+                    twins[root] = root.read_bytes()
+                    root.unlink()
                 path.unlink()
         for name, text in (("damaged", "is damaged"), ("lost", "has lost")):
-            status, answer = server.call("GET", f"/collections/{name}")
+            status, answer = server.call("POST", f"/collections/{name}/points/scroll",
+                                         {"with_vector": True})
             assert status == 500 and text in answer["status"]["error"]
         told = server.ok("GET", "/v1/status")
         assert {c["status"] for c in told["collections"]} == {"red"}
@@ -214,6 +223,8 @@ def test_lost_and_damaged_objects_are_named_and_a_backup_mends_them(tmp_path):
         made = server.ok("POST", "/v1/snapshots", {"partial": True})
         assert [(m["name"], bool(m["kept"])) for m in made["missing"]] == [("lost", True)]
         assert sorted(made["collections"]) == ["damaged", "lost", "sound"]
+        for path, content in twins.items():
+            path.write_bytes(content)
         server.ok("POST", "/v1/snapshots/latest/restore")
         assert sleeping(server) == {"damaged": 5, "lost": 5}
         assert (count(server, "damaged"), count(server, "lost")) == (5, 5)

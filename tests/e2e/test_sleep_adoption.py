@@ -27,7 +27,7 @@ def test_a_successor_adopts_them_asleep_with_their_last_write(tmp_path):
             sleep(a, name)
         a.ok("POST", "/collections/aliases", {"actions": [
             {"create_alias": {"alias_name": "accounts", "collection_name": "ledgers"}}]})
-        count(a, "woken")
+        a.ok("POST", "/v1/collections/woken/wake")
         until(lambda: ("woken", "woken") in states(a), [a])
         a.kill()
     with server(tmp_path, "b") as b:
@@ -40,6 +40,7 @@ def test_a_successor_adopts_them_asleep_with_their_last_write(tmp_path):
             assert sorted(report["asleep"]) == ["books", "ledgers", "woken"]
         assert b.times_logged("collection=ledgers") == 0 and report["owns_store"]
         assert count(b, "accounts") == 7
+        b.ok("POST", "/v1/collections/accounts/wake")
         until(lambda: ("ledgers", "woken") in states(b), [b])
         b.ok("POST", "/v1/snapshots")
         until(lambda: "ledgers" not in dict(states(b)), [b])  # The backup has taken its place.
@@ -102,7 +103,7 @@ def test_an_older_disk_finds_what_has_woken_and_is_told_of_what_slept_later(tmp_
         a.kill()
         shutil.copytree(a.data, tmp_path / "image")
         a.start()
-        count(a, "woke")
+        a.ok("POST", "/v1/collections/woke/wake")
         write(a, "again", [2])
         sleep(a, "again")
         until(lambda: states(a) == [("again", "asleep"), ("woke", "woken")], [a])
@@ -113,6 +114,7 @@ def test_an_older_disk_finds_what_has_woken_and_is_told_of_what_slept_later(tmp_
         a.start()
         until(lambda: "older disk" in health(a)[0].get("trouble", ""), [a])
         assert count(a, "woke") == 2
+        a.ok("POST", "/v1/collections/woke/wake")
         status, answer = a.call("GET", "/collections/again")
         assert status == 500 and "restore latest NAME" in answer["status"]["error"]
         restore(a, collection="again")

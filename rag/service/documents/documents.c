@@ -327,7 +327,8 @@ static enum shoal_err list(struct call *call, const void *request, void *reply)
     struct errbuf trouble = { 0 };
     TRY(documents_list(call_strict(call), q, page));
     TRY(known_fields_check_order(call, q->order_by));
-    if (page->wants_index) { /* A failure only makes later lists slow. */
+    /* Without it later lists are only slow. */
+    if (page->wants_index && !gateway_sleeps(call->gateway, slice_from_str(call->part->name))) {
         const enum shoal_err rc = documents_index_times(
             call->gateway, slice_from_str(call->part->name), true, &call->ctx, &trouble);
         if (rc != SHOAL_OK) {

@@ -21,6 +21,7 @@
 /* The catalog and the stores get so long, even if the nodes have used up the request's time. */
 #define AFTERWARDS_NS (10 * NS_PER_S)
 #define TELL_NS (3 * NS_PER_S)
+#define CACHES_NS (5 * NS_PER_S)
 #define PINGS_MAX 6
 #define TEXT_BYTES_MAX (16U << 20)
 
@@ -69,10 +70,12 @@ struct erasure_receipt {
 /* clang-format off */
 static const struct json_type holders_type = {
     REPLY_RAW("{\"type\":\"array\",\"items\":{\"type\":\"object\",\"properties\":{"
-        JSON_PROPERTY("kind", "\"enum\":[\"backup\",\"sleep\",\"file\",\"unread\",\"untold\"]",
+        JSON_PROPERTY("kind", "\"enum\":[\"backup\",\"sleep\",\"file\",\"unread\",\"untold\","
+                              "\"cache\"]",
                       "A backup, a snapshot of a collection that slept, a snapshot or another copy "
-                      "in a data directory, a place that could not be listed, or a store of "
-                      "backups that could not be told of the erasure.") ","
+                      "in a data directory, a place that could not be listed, a store of "
+                      "backups that could not be told of the erasure, or the cache of a gateway "
+                      "that may have read the collection while it slept.") ","
         JSON_PROPERTY("name", JSON_IS("string"), "Its name or path, or the error.") ","
         JSON_PROPERTY("where", JSON_IS("string"), "Its process, or the zone of its store.") "}}}"),
 };
@@ -87,7 +90,8 @@ static const struct json_key receipt_keys[] = {
       .description = "All nodes of the cluster." },
     { JSON_FIELD_AS("may_hold", struct erasure_receipt, may_hold, holders_type),
       .description = "The copies that may still hold the data; their contents are not read. It "
-                     "covers the clean nodes, this gateway and its stores." },
+                     "covers the clean nodes, this gateway and its stores, and the caches of all "
+                     "gateways." },
 };
 const struct json_type erasure_receipt_type = {
     .name = "ErasureReceipt", JSON_OBJECT_TYPE(struct erasure_receipt, receipt_keys)
@@ -244,6 +248,20 @@ static void list_stores(struct call *call, struct slice collection, bool are_nod
     }
 }
 
+static void put_cache(void *w, const char *gateway)
+{
+    put_holder(w, "cache", SLICE_LIT("sleeping collections"), gateway);
+}
+
+/* A collection's revision is at least that with which it last woke. */
+static enum shoal_err list_caches(struct call *call, struct slice collection, struct json_writer *w)
+{
+    SCOPED(catalog_map_unref) struct catalog_map *m = gateway_map(call->gateway);
+    const struct catalog_collection *c = catalog_map_find(m, collection);
+    return backups_await_caches(call->service->config.backups, c == NULL ? m->epoch : c->revision,
+                                clock_mono_ns(call->ctx.clock) + CACHES_NS, put_cache, w);
+}
+
 /* A gateway without a node is not asked as one. An empty name stands for snapshots of all. */
 static void list_snapshots(struct call *call, struct slice collection, struct json_writer *w)
 {
@@ -268,7 +286,7 @@ static enum shoal_err sum_up(struct call *call, const struct catalog_map *m,
     const uint64_t deadline_ns = clock_mono_ns(call->ctx.clock) + AFTERWARDS_NS;
     bool are_nodes_clean = true;
     struct json_writer w;
-    struct buf text = buf_make(TEXT_BYTES_MAX);
+    SCOPED(buf_release) struct buf text = buf_make(TEXT_BYTES_MAX);
     json_writer_init(&w, &text);
     json_begin_array(&w);
     for (size_t i = 0; i < out->nodes_len; i++) {
@@ -286,6 +304,7 @@ static enum shoal_err sum_up(struct call *call, const struct catalog_map *m,
     }
     if (config->backups != NULL) {
         list_stores(call, collection, are_nodes_clean, deadline_ns, &w);
+        TRY(list_caches(call, collection, &w));
     }
     json_end_array(&w);
     out->is_complete = are_nodes_clean && slice_is(buf_slice(&text), "[]");

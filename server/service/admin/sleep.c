@@ -15,12 +15,13 @@ static enum shoal_err sleep_collection(struct call *call, const void *request, v
 }
 
 const struct handler sleep_collection_handler = {
-    .summary = "Moves a collection to the backup store until it is used again.",
+    .summary = "Moves a collection to the backup store until it is written to. Reads are answered "
+               "from there.",
     .reply = &json_bool_type,
     .run = sleep_collection,
 };
 
-/* The service has woken the collection, as for any request that names one. */
+/* The service has woken the collection, as for any write. */
 static enum shoal_err wake_collection(struct call *call, const void *request, void *reply)
 {
     (void)request;
@@ -30,7 +31,7 @@ static enum shoal_err wake_collection(struct call *call, const void *request, vo
 }
 
 const struct handler wake_collection_handler = {
-    .summary = "Restores a sleeping collection ahead of its next use.",
+    .summary = "Restores a sleeping collection ahead of its next write.",
     .reply = &json_bool_type,
     .in_collection = true,
     .run = wake_collection,
