@@ -300,11 +300,10 @@ static uint64_t run_round(struct backfill *f)
     const uint64_t start_ns = now_ns(f);
     bool has_failed = false;
     arena_init(&r.arena, ROUND_ARENA_MAX);
-    for (size_t i = 0; i < m->collections_len && !is_stopping(f); i++) {
-        const struct catalog_collection *c = m->collections[i];
+    for (size_t i = 0; i < m->active_len && !is_stopping(f); i++) {
+        const struct catalog_collection *c = m->collections[m->active[i]];
         struct errbuf why = { 0 };
-        const enum shoal_err rc = catalog_is_pending(c) || catalog_is_asleep(c) ||
-                                          rests(&f->backlog, m, c->name)
+        const enum shoal_err rc = catalog_is_pending(c) || rests(&f->backlog, m, c->name)
                                       ? SHOAL_OK
                                       : add_collection(&r, c, &why);
         if (rc != SHOAL_OK) {

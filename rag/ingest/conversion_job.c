@@ -196,10 +196,10 @@ static enum shoal_err run(void *arg, struct errbuf *why)
     SCOPED(catalog_map_unref) struct catalog_map *m = gateway_map(gateway_of(j));
     size_t tried = 0;
     (void)why;
-    for (size_t i = 0; i < m->collections_len && !is_stopping(j); i++) {
-        const struct catalog_collection *c = m->collections[i];
+    for (size_t i = 0; i < m->active_len && !is_stopping(j); i++) {
+        const struct catalog_collection *c = m->collections[m->active[i]];
         struct errbuf trouble = { 0 };
-        const enum shoal_err rc = catalog_is_pending(c) || catalog_is_asleep(c)
+        const enum shoal_err rc = catalog_is_pending(c)
                                       ? SHOAL_OK
                                       : retry_collection(j, c->name, &tried, &trouble);
         if (rc != SHOAL_OK) { /* A shard that cannot be read is a problem of its own. */

@@ -279,9 +279,9 @@ static enum shoal_err run_round(void *arg, struct errbuf *why)
     bool is_waiting = false;
     const uint64_t start_ns = deadline_in(m, 0);
     TRY_ALLOC(settled);
-    for (size_t i = 0; i < map->collections_len && !job_is_cancelled(&m->job); i++) {
-        const struct catalog_collection *c = map->collections[i];
-        if (catalog_is_pending(c) || catalog_is_asleep(c) || c->shards_len == 0) {
+    for (size_t i = 0; i < map->active_len && !job_is_cancelled(&m->job); i++) {
+        const struct catalog_collection *c = map->collections[map->active[i]];
+        if (catalog_is_pending(c)) {
             continue;
         }
         enum migration_state state = MIGRATION_SETTLED;

@@ -311,8 +311,8 @@ static enum shoal_err forget_discarded(struct sync *s, uint64_t object, struct e
 static enum shoal_err reopen_abandoned(struct sync *s, struct errbuf *why)
 {
     enum shoal_err rc = SHOAL_OK;
-    for (size_t i = 0; i < s->m->collections_len && rc == SHOAL_OK; i++) {
-        const struct catalog_collection *c = s->m->collections[i];
+    for (size_t i = 0; i < s->m->active_len && rc == SHOAL_OK; i++) {
+        const struct catalog_collection *c = s->m->collections[s->m->active[i]];
         struct buf command;
         if (c->sleep.state != CATALOG_CLOSING || !backup_target_drew(s->t, c->sleep.object)) {
             continue;

@@ -203,9 +203,9 @@ static void sleep_all_idle(struct sleeper *s, const struct catalog_map *m)
 {
     struct idle_shards idle = { .asked_ns = 0 };
     bool goes_on = true;
-    for (size_t i = 0; i < m->collections_len && goes_on && !atomic_load(s->stopping); i++) {
-        const struct catalog_collection *c = m->collections[i];
-        if (!catalog_is_pending(c) && !catalog_is_asleep(c) &&
+    for (size_t i = 0; i < m->active_len && goes_on && !atomic_load(s->stopping); i++) {
+        const struct catalog_collection *c = m->collections[m->active[i]];
+        if (!catalog_is_pending(c) &&
             backup_targets_choose(s->target->all, &c->zones) == s->target &&
             backup_target_admit(s->target, c, NULL) == SHOAL_OK &&
             revision_of(s, slice_from_str(c->name)) == c->revision) {
@@ -269,15 +269,6 @@ static void sync_when_due(struct sleeper *s, uint64_t wanted)
     }
 }
 
-static void count_sleeping(struct sleeper *s, const struct catalog_map *m)
-{
-    size_t count = 0;
-    for (size_t i = 0; i < m->collections_len; i++) {
-        count += catalog_is_asleep(m->collections[i]);
-    }
-    metric_set(s->sleeping, (double)count);
-}
-
 static uint64_t round_every_ns(const struct backups_config *config)
 {
     const uint64_t quarter_ms = config->sleep_after_ms / 4;
@@ -291,7 +282,7 @@ static enum shoal_err run(void *arg, struct errbuf *why)
     const bool has_entries = atomic_load(&s->target->has_entries);
     (void)why; /* What fails goes into the status of the store. */
     if (m->epoch != s->epoch || has_entries != s->had_entries) {
-        count_sleeping(s, m);
+        metric_set(s->sleeping, (double)(m->collections_len - m->active_len));
         s->wanted = fingerprint(m, has_entries);
         s->epoch = m->epoch;
         s->had_entries = has_entries;

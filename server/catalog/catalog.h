@@ -34,12 +34,14 @@
 #define CATALOG_SLEEPERS_MAX 100000
 /* So many more may be pending because they wake (catalog_sleep.h). */
 #define CATALOG_WAKING_MAX 256
+#define CATALOG_BEDS_LEN 1024
 #define CATALOG_NODES_MAX 64
 #define CATALOG_NAME_MAX 255
 /* Bytes of the map as text: it travels as one message (WIRE_MESSAGE_MAX). */
 #define CATALOG_TEXT_MAX (48u << 20)
 
 struct catalog;
+struct catalog_beds;
 struct catalog_command;
 struct log_store;
 struct wipe_wait;
@@ -179,6 +181,13 @@ struct catalog_map {
     size_t collections_cap;
     struct catalog_collection **collections; /* sorted by name */
     size_t text_len;                         /* of the collections' texts, with what divides them */
+    /* The places in `collections` of those that do not sleep, ascending. Until the map is sealed it
+     * also has those that were added or changed. What runs for each map walks only these. */
+    size_t *active;
+    size_t active_len, active_cap;
+    struct catalog_beds *beds; /* These two are private to catalog_beds.h. */
+    uint64_t changed_beds[CATALOG_BEDS_LEN / 64];
+    uint64_t collections_sum; /* of their names and revisions */
     size_t aliases_len;
     struct catalog_alias *aliases; /* sorted by name; none is a collection's name */
     struct catalog_group group;
@@ -247,6 +256,14 @@ enum shoal_err catalog_map_compare(const struct catalog_map *was, const struct c
 enum shoal_err catalog_map_print(const struct catalog_map *m, struct buf *out);
 SHOAL_MUST_CHECK enum shoal_err catalog_map_parse(struct slice json, struct catalog_map **out,
                                                   struct errbuf *why);
+/* The same for a process that has `base`: the text has only the collections that differ from it.
+ * Parsing takes a whole map too, and `base` may then be NULL. */
+enum shoal_err catalog_map_print_since(const struct catalog_map *m, const struct catalog_map *base,
+                                       struct buf *out);
+SHOAL_MUST_CHECK enum shoal_err catalog_map_parse_since(struct slice json,
+                                                        const struct catalog_map *base,
+                                                        struct catalog_map **out,
+                                                        struct errbuf *why);
 
 /* Private to the catalog: applies one kind of command (catalog_apply.h) to a copy of the map, or
  * refuses it. */

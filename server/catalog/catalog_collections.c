@@ -8,6 +8,7 @@
 #include "server/catalog/catalog_sleep.h"
 #include "server/catalog/catalog_split.h"
 #include "server/catalog/catalog_zones.h"
+#include "server/catalog/cluster_version.h"
 #include "server/catalog/refusals.h"
 #include "server/catalog/settings_member.h"
 
@@ -96,6 +97,23 @@ static bool is_pending_name(struct slice name)
            memcmp(name.data, CATALOG_PENDING, prefix) == 0;
 }
 
+static enum shoal_err check_room(const struct catalog_map *m, bool wakes, struct errbuf *why)
+{
+    const size_t most = CATALOG_COLLECTIONS_MAX + (wakes ? CATALOG_WAKING_MAX : 0u);
+    if (m->collections_len < most) {
+        return SHOAL_OK;
+    }
+    if (m->cluster_version < CLUSTER_0_7) {
+        return err_set(why, SHOAL_EFULL, "there are %d collections already; delete one first",
+                       CATALOG_COLLECTIONS_MAX);
+    }
+    return catalog_map_count_awake(m) < most
+               ? SHOAL_OK
+               : err_set(why, SHOAL_EFULL,
+                         "%d collections are awake already; delete one, or put one to sleep",
+                         CATALOG_COLLECTIONS_MAX);
+}
+
 static enum shoal_err check_create(const struct catalog_map *m, const struct catalog_create *c,
                                    struct errbuf *why)
 {
@@ -110,10 +128,7 @@ static enum shoal_err check_create(const struct catalog_map *m, const struct cat
     if (catalog_aliases_find(m, c->name) != NULL) {
         return refuse_name_of_alias(why, c->name);
     }
-    if (m->collections_len >= CATALOG_COLLECTIONS_MAX + (c->wakes ? CATALOG_WAKING_MAX : 0u)) {
-        return err_set(why, SHOAL_EFULL, "there are %d collections already; delete one first",
-                       CATALOG_COLLECTIONS_MAX);
-    }
+    TRY(check_room(m, c->wakes, why));
     if (c->shards_len == 0 || c->shards_len > COLLECTION_SHARDS_MAX) {
         return err_set(why, SHOAL_EVALIDATION,
                        "shard_number: value %zu invalid, must be from 1 to %d", c->shards_len,

@@ -1,14 +1,15 @@
 /* The catalog's map as JSON.
  *
- * It travels whole, as one text. In catalog.mdb each collection has a record of its own, with the
- * same text as in the whole, and the rest of the map another one: so a change writes what it
- * changes. */
+ * It travels as one text, which may leave out the collections that its reader has. In catalog.mdb
+ * each collection has a record of its own, with the same text as in the whole, and the rest of the
+ * map another one: so a change writes what it changes. */
 #include "server/catalog/catalog_map.h"
 
 #include "base/json/json_literal.h"
 #include "base/json/json_members.h"
 #include "query/collection.h"
 #include "server/catalog/catalog_aliases.h"
+#include "server/catalog/catalog_beds.h"
 #include "server/catalog/catalog_codec.h"
 #include "server/catalog/catalog_done.h"
 #include "server/catalog/catalog_fence.h"
@@ -31,6 +32,7 @@
 
 /* Of the whole, and of a map whose collections are kept apart. */
 #define MAP_FORMAT 11u
+#define COLLECTIONS_MAX (CATALOG_COLLECTIONS_MAX + CATALOG_WAKING_MAX + CATALOG_SLEEPERS_MAX)
 
 /* --- a collection ----------------------------------------------------------------------------- */
 
@@ -204,14 +206,13 @@ static enum shoal_err seal(struct catalog_collection *c)
 
 enum shoal_err catalog_map_seal(struct catalog_map *m)
 {
-    m->text_len = 0;
     m->has_parts = false;
-    for (size_t i = 0; i < m->collections_len; i++) {
-        struct catalog_collection *c = m->collections[i];
+    for (size_t i = 0; i < m->active_len; i++) {
+        struct catalog_collection *c = m->collections[m->active[i]];
         m->has_parts = m->has_parts || catalog_serving_len(c) < c->shards_len;
         TRY(c->text == NULL ? seal(c) : SHOAL_OK);
-        m->text_len += c->text_len + 1;
     }
+    TRY(catalog_beds_seal(m));
     m->text_len += catalog_tenants_text_len(m) + catalog_records_text_len(m);
     return SHOAL_OK;
 }
@@ -231,19 +232,65 @@ static void print_tail(struct json_writer *w, const struct catalog_map *m)
     json_end_object(w);
 }
 
-/* for_copy: of the catalog; others need not know what was done. */
-static enum shoal_err print_map(const struct catalog_map *m, bool for_copy, struct buf *out)
+static void put_collection(struct json_writer *w, const struct catalog_collection *c)
+{
+    assert(c->text != NULL);
+    json_put_raw(w, slice_make(c->text, c->text_len));
+}
+
+static bool differ(const struct catalog_collection *was, const struct catalog_collection *is)
+{
+    return was == NULL || is == NULL || was->revision != is->revision;
+}
+
+/* These two are catalog_change_fns. A collection that has changed is in both lists. */
+static enum shoal_err put_former(void *w, struct catalog_collection *was,
+                                 struct catalog_collection *is, struct errbuf *why)
+{
+    (void)why;
+    if (was != NULL && differ(was, is)) {
+        json_put_str(w, was->name);
+    }
+    return SHOAL_OK;
+}
+
+static enum shoal_err put_new(void *w, struct catalog_collection *was,
+                              struct catalog_collection *is, struct errbuf *why)
+{
+    (void)why;
+    if (is != NULL && differ(was, is)) {
+        put_collection(w, is);
+    }
+    return SHOAL_OK;
+}
+
+static void print_collections(struct json_writer *w, const struct catalog_map *m,
+                              const struct catalog_map *base)
+{
+    if (base != NULL) {
+        json_key(w, "former");
+        json_begin_array(w);
+        (void)catalog_map_compare(base, m, put_former, w, NULL); /* It cannot fail. */
+        json_end_array(w);
+    }
+    json_key(w, "collections");
+    json_begin_array(w);
+    if (base != NULL) {
+        (void)catalog_map_compare(base, m, put_new, w, NULL);
+    }
+    for (size_t i = 0; base == NULL && i < m->collections_len; i++) {
+        put_collection(w, m->collections[i]);
+    }
+    json_end_array(w);
+}
+
+/* for_copy: of the catalog; others need not know what was done. `base` may be NULL. */
+static enum shoal_err print_map(const struct catalog_map *m, const struct catalog_map *base,
+                                bool for_copy, struct buf *out)
 {
     struct json_writer w;
     print_head(&w, out, m);
-    json_key(&w, "collections");
-    json_begin_array(&w);
-    for (size_t i = 0; i < m->collections_len; i++) {
-        const struct catalog_collection *c = m->collections[i];
-        assert(c->text != NULL);
-        json_put_raw(&w, slice_make(c->text, c->text_len));
-    }
-    json_end_array(&w);
+    print_collections(&w, m, base);
     if (m->tenants_len > 0) {
         json_key(&w, "tenants");
         catalog_tenants_print(&w, m);
@@ -261,12 +308,18 @@ static enum shoal_err print_map(const struct catalog_map *m, bool for_copy, stru
 
 enum shoal_err catalog_map_print(const struct catalog_map *m, struct buf *out)
 {
-    return print_map(m, false, out);
+    return print_map(m, NULL, false, out);
+}
+
+enum shoal_err catalog_map_print_since(const struct catalog_map *m, const struct catalog_map *base,
+                                       struct buf *out)
+{
+    return print_map(m, base, false, out);
 }
 
 enum shoal_err catalog_map_print_state(const struct catalog_map *m, struct buf *out)
 {
-    return print_map(m, true, out);
+    return print_map(m, NULL, true, out);
 }
 
 enum shoal_err catalog_map_print_rest(const struct catalog_map *m, struct buf *out)
@@ -330,7 +383,7 @@ static enum shoal_err parse_collections(struct json_value root, struct arena *ar
 {
     struct json_value v;
     if (!json_get(root, "collections", &v) || json_kind(v) != JSON_ARRAY ||
-        json_len(v) > CATALOG_COLLECTIONS_MAX + CATALOG_WAKING_MAX) {
+        json_len(v) > COLLECTIONS_MAX) {
         return SHOAL_ECORRUPT;
     }
     for (struct json_iter it = json_iter(v); json_next(&it, NULL, &v);) {
@@ -349,7 +402,7 @@ static enum shoal_err load_collections(catalog_next_fn *next, void *arg, struct 
         if (rc != SHOAL_OK) {
             return rc == SHOAL_ENOTFOUND ? SHOAL_OK : rc;
         }
-        if (m->collections_len == CATALOG_COLLECTIONS_MAX + CATALOG_WAKING_MAX) {
+        if (m->collections_len == COLLECTIONS_MAX) {
             return SHOAL_ECORRUPT;
         }
         TRY(catalog_parse_stored(text, &doc, why));
@@ -380,14 +433,36 @@ static enum shoal_err parse_head(struct json_value root, struct arena *arena,
     return catalog_done_parse(root, arena, *out);
 }
 
+/* If the text leaves collections out, this takes them from `base`. */
+static enum shoal_err keep_unchanged(struct json_value root, const struct catalog_map *base,
+                                     struct catalog_map *m)
+{
+    struct json_value v;
+    struct slice name;
+    if (!json_get(root, "former", &v)) {
+        return SHOAL_OK;
+    }
+    TRY(base == NULL ? SHOAL_ECORRUPT : catalog_map_copy_collections(m, base));
+    for (struct json_iter it = json_iter(v); json_next(&it, NULL, &v);) {
+        if (!json_string(v, &name) ||
+            (catalog_map_find(m, name) == NULL && catalog_map_pending(m, name) == NULL)) {
+            return SHOAL_ECORRUPT;
+        }
+        catalog_map_remove_collection(m, catalog_map_place(m, name));
+    }
+    return SHOAL_OK;
+}
+
 /* next NULL: the collections are in the whole. *out is the caller's also after a failure. */
-static enum shoal_err parse_map(struct json_value root, catalog_next_fn *next, void *arg,
-                                struct catalog_map **out, struct errbuf *why)
+static enum shoal_err parse_map(struct json_value root, const struct catalog_map *base,
+                                catalog_next_fn *next, void *arg, struct catalog_map **out,
+                                struct errbuf *why)
 {
     SCOPED(arena_release) struct arena arena = arena_make(CATALOG_ARENA_MAX);
     struct json_value v;
     TRY(parse_head(root, &arena, out));
     struct catalog_map *m = *out;
+    TRY(keep_unchanged(root, base, m));
     TRY(next != NULL ? load_collections(next, arg, &arena, m, why)
                      : parse_collections(root, &arena, m));
     /* Where tenants, ledger and records are kept apart, only their sums are here. */
@@ -404,8 +479,9 @@ static enum shoal_err parse_map(struct json_value root, catalog_next_fn *next, v
     return catalog_map_check(m, CATALOG_WHOLE, SHOAL_ECORRUPT, why);
 }
 
-enum shoal_err catalog_map_load(struct slice json, catalog_next_fn *next, void *arg,
-                                struct catalog_map **out, struct errbuf *why)
+static enum shoal_err load_map(struct slice json, const struct catalog_map *base,
+                               catalog_next_fn *next, void *arg, struct catalog_map **out,
+                               struct errbuf *why)
 {
     *out = NULL;
     SCOPED(json_free) struct json_doc *doc = NULL;
@@ -421,13 +497,26 @@ enum shoal_err catalog_map_load(struct slice json, catalog_next_fn *next, void *
                        "program: open it with that one",
                        format, format > MAP_FORMAT ? "a later" : "an earlier");
     }
-    rc = parse_map(json_root(doc), catalog_migrate_is_whole(format) ? NULL : next, arg, &m, why);
+    rc = parse_map(json_root(doc), base, catalog_migrate_is_whole(format) ? NULL : next, arg, &m,
+                   why);
     if (rc == SHOAL_ECORRUPT && (why == NULL || why->code == SHOAL_OK)) {
         return err_set(why, rc, "the catalog's map is malformed");
     }
     TRY(rc);
     *out = TAKE(m);
     return SHOAL_OK;
+}
+
+enum shoal_err catalog_map_load(struct slice json, catalog_next_fn *next, void *arg,
+                                struct catalog_map **out, struct errbuf *why)
+{
+    return load_map(json, NULL, next, arg, out, why);
+}
+
+enum shoal_err catalog_map_parse_since(struct slice json, const struct catalog_map *base,
+                                       struct catalog_map **out, struct errbuf *why)
+{
+    return load_map(json, base, NULL, NULL, out, why);
 }
 
 enum shoal_err catalog_map_parse(struct slice json, struct catalog_map **out, struct errbuf *why)

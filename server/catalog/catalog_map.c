@@ -1,13 +1,15 @@
 /* The catalog's map: how it is copied, found in and changed.
  *
  * Each change makes a new map, of which there may be ten thousand collections. So maps share their
- * collections: a copy is a list of pointers, and only what is changed is made anew. */
+ * collections: a copy is a list of pointers, and only what is changed is made anew. Those that
+ * sleep are shared in groups (catalog_beds.h). */
 #include "server/catalog/catalog_map.h"
 
 #include "base/array.h"
 #include "base/mem.h"
 #include "base/order.h"
 #include "server/catalog/catalog_aliases.h"
+#include "server/catalog/catalog_beds.h"
 #include "server/catalog/catalog_done.h"
 #include "server/catalog/catalog_fence.h"
 #include "server/catalog/catalog_group.h"
@@ -77,9 +79,11 @@ void catalog_map_unref(struct catalog_map *m)
     for (size_t i = 0; i < m->nodes_len; i++) {
         node_clear(&m->nodes[i]);
     }
-    for (size_t i = 0; i < m->collections_len; i++) {
-        catalog_collection_unref(m->collections[i]);
+    for (size_t i = 0; i < m->active_len; i++) {
+        catalog_collection_unref(m->collections[m->active[i]]);
     }
+    catalog_beds_unref(m->beds);
+    mem_free(m->active);
     catalog_aliases_release(m);
     catalog_tenants_release(m);
     catalog_records_release(m);
@@ -161,8 +165,8 @@ const struct catalog_node *catalog_map_identity(const struct catalog_map *m, con
 size_t catalog_map_held(const struct catalog_map *m, uint64_t node)
 {
     size_t held = 0;
-    for (size_t i = 0; i < m->collections_len; i++) {
-        const struct catalog_collection *c = m->collections[i];
+    for (size_t i = 0; i < m->active_len; i++) {
+        const struct catalog_collection *c = m->collections[m->active[i]];
         for (size_t s = 0; s < c->shards_len; s++) {
             held += catalog_shard_on(&c->shards[s], node) != NULL;
         }
@@ -234,18 +238,50 @@ static enum shoal_err copy_shards(struct catalog_shard *to, const struct catalog
     return rc;
 }
 
+/* Returns where `active` has the place, or would have it. */
+static size_t find_active(const struct catalog_map *m, size_t at)
+{
+    size_t lo = 0;
+    LOWER_BOUND(lo, m->active_len, m->active[lo] < at);
+    return lo;
+}
+
+static bool is_active(const struct catalog_map *m, size_t at)
+{
+    const size_t k = find_active(m, at);
+    return k < m->active_len && m->active[k] == at;
+}
+
 /* Puts a collection, whose reference it takes over, where its name belongs. */
 static enum shoal_err put_in(struct catalog_map *m, struct catalog_collection *c)
 {
     const size_t at = catalog_map_place(m, slice_from_str(c->name));
+    const size_t k = find_active(m, at);
     assert(at == m->collections_len || strcmp(m->collections[at]->name, c->name) != 0);
-    return ARRAY_INSERT(NULL, m->collections, m->collections_len, &m->collections_cap, at, c);
+    TRY(ARRAY_RESERVE(NULL, m->active, m->active_len, &m->active_cap, 1));
+    TRY(ARRAY_INSERT(NULL, m->collections, m->collections_len, &m->collections_cap, at, c));
+    for (size_t i = m->active_len++; i > k; i--) {
+        m->active[i] = m->active[i - 1] + 1;
+    }
+    m->active[k] = at;
+    return SHOAL_OK;
 }
 
+/* Returns a reference. */
 static struct catalog_collection *take_out(struct catalog_map *m, size_t at)
 {
     assert(at < m->collections_len);
     struct catalog_collection *c = m->collections[at];
+    const bool was_active = is_active(m, at);
+    if (!was_active) {
+        catalog_beds_note_leaving(m, c);
+        catalog_collection_ref(c);
+    }
+    const size_t k = find_active(m, at);
+    m->active_len -= was_active;
+    for (size_t i = k; i < m->active_len; i++) {
+        m->active[i] = m->active[i + was_active] - 1;
+    }
     m->collections_len--;
     memmove(&m->collections[at], &m->collections[at + 1],
             (m->collections_len - at) * sizeof(*m->collections));
@@ -308,13 +344,22 @@ struct catalog_collection *catalog_map_change(struct catalog_map *m, size_t at)
         .settings = slice_from_str(c->settings),
         .keyed = c->keyed,
     };
+    SCOPED(catalog_collection_unref)
     struct catalog_collection *copy = collection_new(&create, c->revision, c->shards);
-    if (copy != NULL) {
-        copy->sleep = c->sleep;
-        catalog_collection_unref(m->collections[at]);
-        m->collections[at] = copy;
+    if (copy == NULL) {
+        return NULL;
     }
-    return copy;
+    copy->sleep = c->sleep;
+    const size_t k = find_active(m, at);
+    if (is_active(m, at)) {
+        catalog_collection_unref(m->collections[at]);
+    } else if (ARRAY_INSERT(NULL, m->active, m->active_len, &m->active_cap, k, at) == SHOAL_OK) {
+        catalog_beds_note_leaving(m, c);
+    } else {
+        return NULL;
+    }
+    m->collections[at] = TAKE(copy);
+    return m->collections[at];
 }
 
 enum shoal_err catalog_map_change_named(struct catalog_map *m, struct slice name,
@@ -353,6 +398,35 @@ enum shoal_err catalog_map_install(struct catalog_map *m, size_t pending, struct
     return put_in(m, c); /* there is room: one was taken out */
 }
 
+enum shoal_err catalog_map_copy_collections(struct catalog_map *m, const struct catalog_map *from)
+{
+    assert(m->collections_len == 0 && m->beds == NULL);
+    TRY(ARRAY_RESERVE(NULL, m->collections, 0, &m->collections_cap, from->collections_len + 1));
+    TRY(ARRAY_RESERVE(NULL, m->active, 0, &m->active_cap, from->active_len + 1));
+    m->collections_len = from->collections_len;
+    if (m->collections_len > 0) {
+        memcpy(m->collections, from->collections, m->collections_len * sizeof(*m->collections));
+    }
+    for (; m->active_len < from->active_len; m->active_len++) {
+        m->active[m->active_len] = from->active[m->active_len];
+        catalog_collection_ref(m->collections[m->active[m->active_len]]);
+    }
+    catalog_beds_ref(from->beds);
+    m->beds = from->beds;
+    memcpy(m->changed_beds, from->changed_beds, sizeof(m->changed_beds));
+    m->collections_sum = from->collections_sum;
+    return SHOAL_OK;
+}
+
+size_t catalog_map_count_awake(const struct catalog_map *m)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < m->active_len; i++) {
+        count += !catalog_is_asleep(m->collections[m->active[i]]);
+    }
+    return count;
+}
+
 enum shoal_err catalog_map_copy(const struct catalog_map *m, struct catalog_map **out)
 {
     *out = NULL;
@@ -379,11 +453,7 @@ enum shoal_err catalog_map_copy(const struct catalog_map *m, struct catalog_map 
     TRY(catalog_tenants_copy(copy, m));
     TRY(catalog_records_copy(copy, m));
     catalog_ledger_share(copy, m);
-    TRY(ARRAY_RESERVE(NULL, copy->collections, 0, &copy->collections_cap, m->collections_len + 1));
-    for (size_t i = 0; i < m->collections_len; i++) {
-        catalog_collection_ref(m->collections[i]);
-        copy->collections[copy->collections_len++] = m->collections[i];
-    }
+    TRY(catalog_map_copy_collections(copy, m));
     for (size_t i = 0; i < m->aliases_len; i++) {
         TRY(catalog_aliases_set(copy, slice_from_str(m->aliases[i].name),
                                 slice_from_str(m->aliases[i].collection)));
@@ -423,8 +493,8 @@ enum shoal_err catalog_map_check(const struct catalog_map *m, enum catalog_scope
     if (!some_stay) {
         return err_set(why, rc, "the catalog would have no node that stays");
     }
-    for (size_t i = 0; i < m->collections_len; i++) {
-        const struct catalog_collection *c = m->collections[i];
+    for (size_t i = 0; i < m->active_len; i++) {
+        const struct catalog_collection *c = m->collections[m->active[i]];
         for (size_t s = 0; s < c->shards_len && (scope == CATALOG_WHOLE || c->text == NULL); s++) {
             const char *flaw = find_flaw(m, &c->shards[s]);
             if (flaw != NULL) {
@@ -478,7 +548,7 @@ static enum shoal_err share_collection(void *arg, struct catalog_collection *was
 {
     struct catalog_map *m = arg;
     (void)why;
-    if (was != NULL && is != NULL && was->revision == is->revision) {
+    if (was != NULL && is != NULL && was->revision == is->revision && !catalog_is_asleep(is)) {
         catalog_collection_ref(was);
         m->collections[catalog_map_place(m, slice_from_str(is->name))] = was;
         catalog_collection_unref(is);

@@ -15,8 +15,8 @@ SHOAL_MUST_CHECK enum shoal_err catalog_map_change_named(struct catalog_map *m, 
                                                          struct errbuf *why);
 /* It is another state by the next epoch, which its shards are told of by the revision. */
 void catalog_map_revise(const struct catalog_map *m, struct catalog_collection *c);
-/* Takes the collections that an older map has in the same state from there: so that maps which came
- * as texts share them, too. */
+/* Takes the awake collections that an older map has in the same state from there: so that maps
+ * which came as texts share them, too. */
 void catalog_map_share(struct catalog_map *m, const struct catalog_map *older);
 /* Ends the changes of a map: gives each collection that is new its text. SHOAL_ENOMEM. */
 SHOAL_MUST_CHECK enum shoal_err catalog_map_seal(struct catalog_map *m);
@@ -65,6 +65,10 @@ enum shoal_err catalog_map_add_collection(struct catalog_map *m,
 /* Gives the pending collection at `pending` the name, in the place of the one that has it; aliases
  * of that name stay. After SHOAL_ENOMEM the map is to be thrown away. */
 enum shoal_err catalog_map_install(struct catalog_map *m, size_t pending, struct slice name);
+/* Gives a map without collections those of another. SHOAL_ENOMEM. */
+SHOAL_MUST_CHECK enum shoal_err catalog_map_copy_collections(struct catalog_map *m,
+                                                             const struct catalog_map *from);
+size_t catalog_map_count_awake(const struct catalog_map *m);
 void catalog_map_remove_node(struct catalog_map *m, size_t at);
 void catalog_map_remove_collection(struct catalog_map *m, size_t at);
 

@@ -454,8 +454,8 @@ enum shoal_err catalog_replicas_lose(struct catalog_map *m, struct catalog_comma
 /* The files of a restore are on their way to its nodes. */
 static bool is_restored_on(const struct catalog_map *m, uint64_t node)
 {
-    for (size_t i = 0; i < m->collections_len; i++) {
-        const struct catalog_collection *c = m->collections[i];
+    for (size_t i = 0; i < m->active_len; i++) {
+        const struct catalog_collection *c = m->collections[m->active[i]];
         for (size_t s = 0; s < c->shards_len && catalog_is_pending(c); s++) {
             if (catalog_shard_on(&c->shards[s], node) != NULL) {
                 return true;

@@ -5,6 +5,7 @@
 #include "server/catalog/catalog_keys.h"
 #include "server/catalog/catalog_map.h"
 #include "server/catalog/catalog_replicas.h"
+#include "server/catalog/cluster_version.h"
 #include "server/catalog/refusals.h"
 #include "server/catalog/settings_member.h"
 
@@ -69,6 +70,15 @@ static enum shoal_err refuse_changed(struct errbuf *why)
                    "the collection was written to or changed meanwhile, and stays awake");
 }
 
+static enum shoal_err check_beds(const struct catalog_map *m, struct errbuf *why)
+{
+    return m->collections_len < CATALOG_SLEEPERS_MAX ||
+                   m->collections_len - catalog_map_count_awake(m) < CATALOG_SLEEPERS_MAX
+               ? SHOAL_OK
+               : err_set(why, SHOAL_EFULL, "%d collections sleep already; delete one first",
+                         CATALOG_SLEEPERS_MAX);
+}
+
 enum shoal_err catalog_sleep_close(struct catalog_map *m, struct catalog_command *cmd,
                                    struct errbuf *why)
 {
@@ -91,6 +101,7 @@ enum shoal_err catalog_sleep_close(struct catalog_map *m, struct catalog_command
         return err_set(why, SHOAL_EBUSY, "%u snapshots wait to be removed from the store",
                        CATALOG_DISCARDED_MAX);
     }
+    TRY(check_beds(m, why));
     const uint64_t given_up = c->sleep.object;
     c->sleep = (struct catalog_sleep){ .state = CATALOG_CLOSING,
                                        .turn = m->next_shard++,
@@ -109,6 +120,7 @@ enum shoal_err catalog_sleep_apply(struct catalog_map *m, struct catalog_command
     if (!cmd->is_whole) {
         return err_set(why, SHOAL_EPROTO, "the sleep command lacks its snapshot");
     }
+    TRY(check_beds(m, why));
     const uint64_t first_shard = c->shards[0].id;
     catalog_keys_release(c->shards, c->shards_len);
     c->shards[0] = (struct catalog_shard){ .id = first_shard };
@@ -161,7 +173,8 @@ enum shoal_err catalog_sleep_adopt(struct catalog_map *m, struct catalog_command
     if (catalog_map_resolve(m, cmd->name) != NULL) {
         return refuse_collection_taken(why, cmd->name);
     }
-    if (m->collections_len >= CATALOG_COLLECTIONS_MAX) {
+    TRY(check_beds(m, why));
+    if (m->cluster_version < CLUSTER_0_7 && m->collections_len >= CATALOG_COLLECTIONS_MAX) {
         return err_set(why, SHOAL_EFULL, "there are %d collections already; delete one first",
                        CATALOG_COLLECTIONS_MAX);
     }
@@ -214,7 +227,8 @@ static bool has_majority(const struct catalog_shard *shard)
 
 enum shoal_err catalog_sleep_settle(struct catalog_map *m)
 {
-    for (size_t i = 0; i < m->collections_len; i++) {
+    for (size_t a = 0; a < m->active_len; a++) {
+        const size_t i = m->active[a];
         const struct catalog_collection *seen = m->collections[i];
         bool is_whole = seen->sleep.state == CATALOG_WAKING;
         for (size_t s = 0; is_whole && s < seen->shards_len; s++) {

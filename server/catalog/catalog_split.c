@@ -100,7 +100,8 @@ size_t catalog_serving_len(const struct catalog_collection *c)
 const struct catalog_shard *catalog_split_next(const struct catalog_map *m,
                                                const struct catalog_collection **of)
 {
-    for (size_t i = 0; i < m->collections_len; i++) {
+    for (size_t a = 0; a < m->active_len; a++) {
+        const size_t i = m->active[a];
         for (size_t s = 0; s < m->collections[i]->shards_len; s++) {
             if (m->collections[i]->shards[s].parts != 0) {
                 *of = m->collections[i];
@@ -125,8 +126,8 @@ const struct catalog_shard *catalog_split_parts(const struct catalog_collection 
 bool catalog_split_is_ahead(const struct catalog_map *m, uint64_t shard)
 {
     bool is_ahead = shard >= m->next_shard;
-    for (size_t i = 0; i < m->collections_len && m->has_parts && !is_ahead; i++) {
-        const struct catalog_collection *c = m->collections[i];
+    for (size_t i = 0; i < m->active_len && m->has_parts && !is_ahead; i++) {
+        const struct catalog_collection *c = m->collections[m->active[i]];
         for (size_t s = c->shards_len; s > 0 && c->shards[s - 1].fills != 0 && !is_ahead; s--) {
             is_ahead = c->shards[s - 1].id == shard;
         }

@@ -181,7 +181,8 @@ static bool find_gap(const struct catalog_map *m, struct catalog_gap *out)
     bool has_move = false;
     bool has_repair = false;
     *out = (struct catalog_gap){ .urgency = NOTHING };
-    for (size_t i = 0; i < m->collections_len; i++) {
+    for (size_t a = 0; a < m->active_len; a++) {
+        const size_t i = m->active[a];
         const struct catalog_collection *c = m->collections[i];
         for (size_t s = 0; s < c->shards_len && !catalog_is_pending(c); s++) {
             struct catalog_health health;
@@ -214,7 +215,8 @@ static bool find_gap(const struct catalog_map *m, struct catalog_gap *out)
 
 static enum shoal_err turn_all_aside(struct catalog_map *m)
 {
-    for (size_t i = 0; i < m->collections_len; i++) {
+    for (size_t a = 0; a < m->active_len; a++) {
+        const size_t i = m->active[a];
         for (size_t s = 0; s < m->collections[i]->shards_len; s++) {
             struct catalog_shard seen = m->collections[i]->shards[s];
             if (!catalog_shard_moves(&seen) || !turn_aside(m, &seen)) {
@@ -239,7 +241,8 @@ static bool find_planned(struct catalog_map *m, size_t *collection, size_t *shar
         *out = m->steps[0];
         memmove(m->steps, m->steps + 1, --m->steps_len * sizeof(*m->steps));
         const struct catalog_node *to = catalog_map_node(m, out->to);
-        for (size_t i = 0; i < m->collections_len && to != NULL && catalog_node_takes(to); i++) {
+        for (size_t a = 0; a < m->active_len && to != NULL && catalog_node_takes(to); a++) {
+            const size_t i = m->active[a];
             const struct catalog_collection *c = m->collections[i];
             for (size_t s = 0; s < c->shards_len; s++) {
                 if (c->shards[s].id == out->shard && !catalog_is_pending(c) &&

@@ -229,9 +229,11 @@ static void on_watched(void *arg, enum shoal_err rc, struct transport_reply *rep
     mutex_unlock(&d->mutex);
 }
 
-static enum shoal_err call_watch(struct directory *d, uint64_t epoch)
+static enum shoal_err call_watch(struct directory *d)
 {
-    const struct rpc_call call = { &directory_watch_rpc, .request = &WATCH_REQUEST(epoch) };
+    const struct watch_request request = WATCH_REQUEST(d->watch_base->epoch,
+                                                       d->watch_base->collections_sum);
+    const struct rpc_call call = { &directory_watch_rpc, .request = &request };
     SCOPED(buf_release) struct buf out = buf_make(WIRE_MESSAGE_MAX);
     TRY(rpc_encode(&call, 2 * DIRECTORY_WATCH_MS, &out));
     return transport_call(d->line->peer, buf_slice(&out), 2 * DIRECTORY_WATCH_MS, on_watched, d);
@@ -243,14 +245,15 @@ static void ask(struct directory *d)
     assert(mutex_is_held(&d->mutex) && d->watch == WATCH_NONE);
     const uint64_t now_ns = clock_mono_ns(d->config.clock);
     const char *url = catalog_route_now(&d->route, now_ns);
-    const uint64_t epoch = d->map->epoch;
     if (url == NULL) {
         return;
     }
+    catalog_map_ref(d->map);
+    d->watch_base = d->map;
     d->watch = WATCH_ASKED;
     mutex_unlock(&d->mutex);
     d->line = directory__line(d, url); /* the route is this thread's to change */
-    const enum shoal_err rc = d->line == NULL ? SHOAL_ENOMEM : call_watch(d, epoch);
+    const enum shoal_err rc = d->line == NULL ? SHOAL_ENOMEM : call_watch(d);
     mutex_lock(&d->mutex);
     if (rc != SHOAL_OK) {
         d->watch = WATCH_ANSWERED;
@@ -258,10 +261,11 @@ static void ask(struct directory *d)
     }
 }
 
-enum shoal_err directory__read_map(struct directory *d, struct slice json, struct catalog_map **out,
+enum shoal_err directory__read_map(struct directory *d, struct slice json,
+                                   const struct catalog_map *base, struct catalog_map **out,
                                    struct errbuf *why)
 {
-    TRY(catalog_map_parse(json, out, why));
+    TRY(catalog_map_parse_since(json, base, out, why));
     SCOPED(catalog_map_unref) struct catalog_map *last = directory_map(d);
     catalog_map_share(*out, last);
     return SHOAL_OK;
@@ -273,7 +277,7 @@ static enum shoal_err read_reply(struct directory *d, const struct transport_rep
     struct slice json;
     struct rpc_call call = { &directory_watch_rpc, .reply = &json };
     TRY(rpc_decode(&call, transport_reply_bytes(reply), why));
-    return directory__read_map(d, json, out, why);
+    return directory__read_map(d, json, d->watch_base, out, why);
 }
 
 /* Mutex held. */
@@ -325,6 +329,7 @@ static void hear(struct directory *d)
         rc = read_reply(d, reply, &m, &why);
     }
     transport_reply_free(reply);
+    catalog_map_unref(TAKE(d->watch_base));
     mutex_lock(&d->mutex);
     if (rc == SHOAL_OK && is_echo(d, m)) {
         catalog_map_unref(m);
@@ -447,6 +452,10 @@ void directory_close(struct directory *d)
     directory__free_lines(d);
     directory__free_problems(d);
     transport_reply_free(d->watch_reply);
+    catalog_map_unref(d->watch_base);
+    for (size_t i = 0; i < DIRECTORY_TOLD_MAX; i++) {
+        catalog_map_unref(d->told[i]);
+    }
     catalog_route_release(&d->route);
     catalog_map_unref(d->map);
     cond_release(&d->changed);

@@ -12,13 +12,43 @@ void directory__note_asked(struct directory *d)
 
 /* --- watches ---------------------------------------------------------------------------------- */
 
-static void answer_with_map(const struct catalog_map *m, const struct parked_watch *due, size_t len)
+/* Returns a map with the collections that the asker has, or NULL. */
+static const struct catalog_map *find_base(const struct directory *d, const struct parked_watch *w)
+{
+    for (size_t i = 0; i < DIRECTORY_TOLD_MAX && w->collections_sum != 0; i++) {
+        const struct catalog_map *m = d->told[i];
+        if (m != NULL && m->epoch == w->epoch && m->collections_sum == w->collections_sum) {
+            return m;
+        }
+    }
+    return NULL;
+}
+
+static void note_told(struct directory *d, struct catalog_map *m)
+{
+    if (d->told_len == 0 || d->told[(d->told_len - 1) % DIRECTORY_TOLD_MAX] != m) {
+        struct catalog_map **oldest = &d->told[d->told_len++ % DIRECTORY_TOLD_MAX];
+        catalog_map_unref(*oldest);
+        catalog_map_ref(m);
+        *oldest = m;
+    }
+}
+
+static void answer_with_map(struct directory *d, struct catalog_map *m,
+                            const struct parked_watch *due, size_t len)
 {
     SCOPED(buf_release) struct buf text = buf_make(CATALOG_TEXT_MAX);
+    const struct catalog_map *printed_base = NULL;
     if (len > 0) {
-        (void)catalog_map_print(m, &text);
+        note_told(d, m);
     }
     for (size_t i = 0; i < len; i++) {
+        const struct catalog_map *base = find_base(d, &due[i]);
+        if (i == 0 || base != printed_base) {
+            buf_reset(&text);
+            (void)catalog_map_print_since(m, base, &text);
+            printed_base = base;
+        }
         SCOPED(buf_release) struct buf reply = buf_make(WIRE_MESSAGE_MAX);
         const struct frame f = { .kind = WIRE_CALL, .trace_id = due[i].trace_id };
         const struct slice json = buf_slice(&text);
@@ -46,7 +76,7 @@ void directory__answer_due(struct directory *d)
     d->watches_len = kept;
     catalog_map_ref(m);
     mutex_unlock(&d->mutex);
-    answer_with_map(m, due, due_len);
+    answer_with_map(d, m, due, due_len);
     catalog_map_unref(m);
 }
 
@@ -71,6 +101,7 @@ static enum shoal_err answer_watch(void *directory, struct rpc_call *call, struc
     d->watches[d->watches_len++] = (struct parked_watch){
         .exchange = TAKE(call->exchange),
         .epoch = request->epoch,
+        .collections_sum = request->collections_sum,
         .trace_id = call->trace_id,
         .until_ns = directory__after_ms(d, half_ms < DIRECTORY_WATCH_MS ? half_ms
                                                                         : DIRECTORY_WATCH_MS),
@@ -84,6 +115,7 @@ static const struct json_key watch_keys[] = {
     { JSON_FIELD("epoch", struct watch_request, epoch), .required = true },
     { JSON_FIELD("settings", struct watch_request, settings) },
     { JSON_FIELD("release", struct watch_request, release) },
+    { JSON_FIELD("collections_sum", struct watch_request, collections_sum) },
 };
 static const struct json_type watch_type = { JSON_OBJECT_TYPE(struct watch_request, watch_keys) };
 const struct rpc directory_watch_rpc = { .name = "catalog.watch",

@@ -146,10 +146,10 @@ static void fetch_map(struct directory *d, const struct partner *p)
     SCOPED(arena_release) struct arena arena = arena_make(WIRE_MESSAGE_MAX);
     SCOPED(catalog_map_unref) struct catalog_map *m = NULL;
     struct slice json;
-    struct rpc_call call = { &directory_watch_rpc, &WATCH_REQUEST(0), &json, &arena,
+    struct rpc_call call = { &directory_watch_rpc, &WATCH_REQUEST(0, 0), &json, &arena,
                              .deadline_ns = directory__after_ms(d, FETCH_MS) };
     if (directory_rpc(d, p->address.text, &call, NULL) != SHOAL_OK ||
-        directory__read_map(d, json, &m, NULL) != SHOAL_OK) {
+        directory__read_map(d, json, NULL, &m, NULL) != SHOAL_OK) {
         return;
     }
     SCOPED_LOCK(&d->mutex);

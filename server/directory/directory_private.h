@@ -30,12 +30,17 @@ struct watch_request {
     uint64_t epoch;    /* of the asker's map */
     uint64_t settings; /* 1, or a process of 0.6.0 answers with settings of the form of 0.1.0 */
     uint32_t release;
+    /* The collections_sum of that map. Unless it is 0, the answer may leave those out. */
+    uint64_t collections_sum;
 };
-#define WATCH_REQUEST(epoch) ((struct watch_request){ (epoch), 1, CLUSTER_VERSION_OWN })
+#define WATCH_REQUEST(epoch, sum) ((struct watch_request){ (epoch), 1, CLUSTER_VERSION_OWN, (sum) })
+/* So many of the last maps are kept, to tell others only what has changed since. */
+#define DIRECTORY_TOLD_MAX 8
 
 struct parked_watch {
     struct transport_exchange *exchange;
     uint64_t epoch;
+    uint64_t collections_sum;
     uint64_t trace_id;
     uint64_t until_ns;
 };
@@ -120,10 +125,13 @@ struct directory {
     size_t lines_len;
     struct parked_watch watches[DIRECTORY_WATCHES_MAX];
     size_t watches_len;
+    struct catalog_map *told[DIRECTORY_TOLD_MAX]; /* references, or NULL; of the follower */
+    size_t told_len;                              /* so far */
     /* The watch of another process: */
     struct catalog_route route;
     struct directory_line *line; /* under way to */
     enum watch_state watch;
+    struct catalog_map *watch_base; /* the map with which it was asked; of the follower */
     enum shoal_err watch_rc;
     struct transport_reply *watch_reply;
     struct turns turns; /* while the copy here leads */
@@ -137,7 +145,8 @@ enum catalog_news directory__offer(struct directory *d, struct catalog_map *m);
 /* Mutex held. Returns whether this process has never been of a cluster. */
 bool directory__is_blank(const struct directory *d);
 /* Parses the reply to a watch. */
-enum shoal_err directory__read_map(struct directory *d, struct slice json, struct catalog_map **out,
+enum shoal_err directory__read_map(struct directory *d, struct slice json,
+                                   const struct catalog_map *base, struct catalog_map **out,
                                    struct errbuf *why);
 
 /* directory_files.c: */

@@ -88,8 +88,8 @@ static bool give_up_return(struct catalog_keeper *k, const struct catalog_map *m
 static enum seat_step look_at_shards(struct catalog_keeper *k, const struct catalog_map *m,
                                      struct buf *command)
 {
-    for (size_t i = 0; i < m->collections_len; i++) {
-        const struct catalog_collection *c = m->collections[i];
+    for (size_t i = 0; i < m->active_len; i++) {
+        const struct catalog_collection *c = m->collections[m->active[i]];
         for (size_t s = 0; s < c->shards_len && !catalog_is_pending(c); s++) {
             if (catalog_shard_moves(&c->shards[s]) &&
                 give_up_return(k, m, c, &c->shards[s], command)) {

@@ -49,8 +49,8 @@ static bool is_shard_gone(void *directory, uint64_t shard)
 {
     struct catalog_map *m = directory_map(directory);
     bool is_there = false;
-    for (size_t i = 0; i < m->collections_len && !is_there; i++) {
-        const struct catalog_collection *c = m->collections[i];
+    for (size_t i = 0; i < m->active_len && !is_there; i++) {
+        const struct catalog_collection *c = m->collections[m->active[i]];
         for (size_t s = 0; s < c->shards_len && !is_there; s++) {
             is_there = c->shards[s].id == shard;
         }

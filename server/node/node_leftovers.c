@@ -29,7 +29,8 @@ struct leftovers {
 
 struct catalog_collection *node__collection_of(const struct catalog_map *m, uint64_t shard)
 {
-    for (size_t i = 0; i < m->collections_len; i++) {
+    for (size_t a = 0; a < m->active_len; a++) {
+        const size_t i = m->active[a];
         for (size_t s = 0; s < m->collections[i]->shards_len; s++) {
             if (m->collections[i]->shards[s].id == shard) {
                 return m->collections[i];

@@ -71,7 +71,8 @@ enum shoal_err snapshots__clean(void *arg, struct errbuf *why)
     size_t len = 0;
     struct catalog_record *const *seals = catalog_records_list(m, SEAL_KIND, &len);
     enum shoal_err failure = SHOAL_OK;
-    for (size_t i = 0; i < m->collections_len && !atomic_load(&s->stop); i++) {
+    for (size_t a = 0; a < m->active_len && !atomic_load(&s->stop); a++) {
+        const size_t i = m->active[a];
         if (is_orphan(s, m->collections[i]->name)) {
             snapshots__abandon(s, slice_from_str(m->collections[i]->name));
         }

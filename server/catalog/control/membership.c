@@ -120,8 +120,8 @@ static bool is_refilled(const struct catalog_map *m, const struct catalog_shard 
 
 static bool lacks_copies(const struct catalog_map *m)
 {
-    for (size_t i = 0; i < m->collections_len; i++) {
-        const struct catalog_collection *c = m->collections[i];
+    for (size_t i = 0; i < m->active_len; i++) {
+        const struct catalog_collection *c = m->collections[m->active[i]];
         for (size_t s = 0; s < c->shards_len && !catalog_is_pending(c); s++) {
             if (is_refilled(m, &c->shards[s])) {
                 return true;

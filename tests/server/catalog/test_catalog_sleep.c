@@ -2,6 +2,7 @@
 #include "server/catalog/catalog_map.h"
 #include "server/catalog/catalog_replicas.h"
 #include "server/catalog/catalog_sleep.h"
+#include "server/catalog/cluster_version.h"
 #include "tests/server/catalog/catalog_fixture.h"
 
 #include <stdio.h>
@@ -81,9 +82,9 @@ static void test_the_snapshot_stays_until_there_are_replicas(void **state)
     assert_int_equal(wake(f, first_shard, 2), SHOAL_ECONFLICT); /* A second gateway comes late. */
 }
 
-static void test_it_wakes_in_a_full_catalog(void **state)
+/* One collection sleeps, and all others are awake. */
+static void fill_catalog(struct fixture *f)
 {
-    struct fixture *f = *state;
     char name[16];
     fall_asleep(f);
     for (unsigned i = 1; i < CATALOG_COLLECTIONS_MAX; i++) {
@@ -98,6 +99,68 @@ static void test_it_wakes_in_a_full_catalog(void **state)
     }
     assert_int_equal(catalog_map_seal(f->map), SHOAL_OK);
     assert_true(f->map->text_len < CATALOG_TEXT_MAX / 2);
+}
+
+static void test_a_sleeper_leaves_room_for_one_that_is_awake(void **state)
+{
+    struct fixture *f = *state;
+    fill_catalog(f);
+    f->map->cluster_version = CLUSTER_0_7;
+    assert_int_equal(create(f, "more"), SHOAL_OK);
+    assert_int_equal(create(f, "too many"), SHOAL_EFULL);
+    assert_int_equal(f->map->collections_len, CATALOG_COLLECTIONS_MAX + 1);
+    assert_int_equal(f->map->active_len, CATALOG_COLLECTIONS_MAX);
+}
+
+/* Brings another process's map up to date, and returns the length of the text for that. */
+static size_t tell(const struct catalog_map *m, const struct catalog_map *told,
+                   struct catalog_map **theirs)
+{
+    SCOPED(buf_release) struct buf text = buf_make(CATALOG_TEXT_MAX);
+    SCOPED(buf_release) struct buf whole = buf_make(CATALOG_TEXT_MAX);
+    SCOPED(catalog_map_unref) struct catalog_map *base = *theirs;
+    assert_int_equal(catalog_map_print_since(m, told, &text), SHOAL_OK);
+    assert_int_equal(catalog_map_parse_since(buf_slice(&text), base, theirs, NULL), SHOAL_OK);
+    const size_t len = text.len;
+    buf_reset(&text);
+    assert_int_equal(catalog_map_print(*theirs, &text), SHOAL_OK);
+    assert_int_equal(catalog_map_print(m, &whole), SHOAL_OK);
+    assert_true(slice_equal(buf_slice(&text), buf_slice(&whole)));
+    assert_int_equal((*theirs)->collections_sum, m->collections_sum);
+    assert_int_equal((*theirs)->text_len, m->text_len);
+    return len;
+}
+
+static void test_a_change_neither_touches_nor_sends_the_other_sleepers(void **state)
+{
+    struct fixture *f = *state;
+    SCOPED(catalog_map_unref) struct catalog_map *theirs = NULL;
+    SCOPED(catalog_map_unref) struct catalog_map *told = NULL;
+    char name[16];
+    for (unsigned i = 0; i < 300; i++) {
+        (void)snprintf(name, sizeof(name), "%c%u", "az"[i % 2], i);
+        const struct slice n = slice_from_str(name);
+        assert_int_equal(create(f, name), SHOAL_OK);
+        assert_int_equal(run(f, catalog_command_close(fresh(), n, get(f, name)->revision, 9 + i)),
+                         SHOAL_OK);
+        assert_int_equal(run(f, catalog_command_sleep(fresh(), n, f->value, 5, SUM)), SHOAL_OK);
+    }
+    fall_asleep(f);
+    const size_t whole_len = tell(f->map, NULL, &theirs);
+    assert_int_equal(catalog_map_copy(f->map, &told), SHOAL_OK);
+    assert_int_equal(atomic_load(&get(f, "a0")->refs), 1);
+    assert_int_equal(wake(f, get(f, "s")->shards[0].id, 1), SHOAL_OK);
+    assert_int_equal(run(f, catalog_command_delete(fresh(), SLICE_LIT("a2"), 0)), SHOAL_OK);
+    assert_int_equal(f->map->active_len, 1);
+    assert_string_equal(f->map->collections[f->map->active[0]]->name, "s");
+    assert_true(tell(f->map, told, &theirs) < whole_len / 20);
+    assert_true(catalog_is_asleep(catalog_map_find(told, SLICE_LIT("a2"))));
+}
+
+static void test_it_wakes_in_a_full_catalog(void **state)
+{
+    struct fixture *f = *state;
+    fill_catalog(f);
     assert_int_equal(create(f, "more"), SHOAL_EFULL);
     assert_int_equal(wake(f, get(f, "s")->shards[0].id, 1), SHOAL_OK);
     assert_int_equal(get(f, "s")->sleep.state, CATALOG_AWAKE);
@@ -134,6 +197,8 @@ int main(void)
         CASE(test_an_adopted_collection_sleeps_from_the_start_and_wakes),
         CASE(test_the_snapshot_stays_until_there_are_replicas),
         CASE(test_it_wakes_in_a_full_catalog),
+        CASE(test_a_sleeper_leaves_room_for_one_that_is_awake),
+        CASE(test_a_change_neither_touches_nor_sends_the_other_sleepers),
     };
 #undef CASE
     return cmocka_run_group_tests_name("catalog sleep", tests, NULL, NULL);
