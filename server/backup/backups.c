@@ -2,6 +2,7 @@
 
 #include "base/mem.h"
 #include "server/backup/backups_private.h"
+#include "server/backup/sealed_copy.h"
 #include "server/backup/sleep_index.h"
 #include "server/backup/sleep_reader.h"
 #include "server/backup/sleep_sync.h"
@@ -321,6 +322,7 @@ enum shoal_err backups_new(const struct backups_config *config, struct backups *
     b->config.url = NULL; /* It is the caller's. */
     TRY(waker_new(&b->targets, &b->waker, why));
     TRY(sleep_reader_new(&b->targets, &b->reader, why));
+    snapshots_set_lender(config->snapshots, sealed_copy_lend, &b->targets);
     store_sharing_post(&b->targets, 0, "");
     for (size_t i = 0; i < b->targets.len; i++) {
         TRY(start_site(&b->sites[i], why));
@@ -365,6 +367,7 @@ void backups_free(struct backups *b)
     backups_stop(b);
     job_stop(&b->teller);
     snapshots_set_stores(b->config.snapshots, NULL, NULL);
+    snapshots_set_lender(b->config.snapshots, NULL, NULL);
     for (size_t i = 0; i < b->targets.len; i++) {
         job_stop(&b->sites[i].schedule);
         job_stop(&b->sites[i].watch);

@@ -403,3 +403,12 @@ enum shoal_err sealed_copy_write_file(struct backup_target *t, uint64_t object, 
     TRY(open_whole(t, object, sha256, &o, why));
     return snapshots_write_sealed(t->config->snapshots, &o.image, path, why);
 }
+
+enum shoal_err sealed_copy_lend(void *lender, const struct catalog_collection *asleep,
+                                image_use_fn *use, void *arg, struct errbuf *why)
+{
+    SCOPED(open_copy_release) struct open_copy o = { .copy = NULL };
+    TRY(open_whole(backup_targets_locate(lender, asleep), asleep->sleep.object,
+                   asleep->sleep.sha256, &o, why));
+    return use(arg, &o.image, why);
+}

@@ -59,5 +59,7 @@ SHOAL_MUST_CHECK enum shoal_err sealed_copy_wake(struct backup_target *t,
 SHOAL_MUST_CHECK enum shoal_err sealed_copy_write_file(struct backup_target *t, uint64_t object,
                                                        const char *sha256, const char *path,
                                                        struct errbuf *why);
+/* The lender is the struct backup_targets. */
+image_lend_fn sealed_copy_lend;
 
 #endif

@@ -296,7 +296,7 @@ static const struct operation rows[] = {
       DESCRIBED(.summary = "Lists the snapshot files of a collection.",
                 .reply = JSON_ARRAY_OF(&qdrant_snapshot_type)) },
     { "create_snapshot", "POST", "/collections/{c}/snapshots", NEEDS_OPERATOR,
-      OPTION_WAIT | OPTION_TIMEOUT, SLOW, .route = rest_create_snapshot,
+      OPTION_WAIT | OPTION_TIMEOUT, SLOW | LETS_SLEEP, .route = rest_create_snapshot,
       DESCRIBED(.summary = "Writes a snapshot file of a collection.",
                 .reply = &qdrant_snapshot_type) },
     { "recover_snapshot", "PUT", "/collections/{c}/snapshots/recover", NEEDS_OPERATOR,

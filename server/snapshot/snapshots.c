@@ -74,6 +74,7 @@ enum shoal_err snapshots_new(const struct snapshots_config *config, struct snaps
     atomic_init(&s->stop, false);
     mutex_init(&s->mutex);
     mutex_init(&s->stores_mutex);
+    mutex_init(&s->lender_mutex);
     const enum shoal_err rc = prepare(s, config, why);
     if (rc != SHOAL_OK) {
         snapshots_free(s);
@@ -98,6 +99,7 @@ void snapshots_free(struct snapshots *s)
     pool_free(s->pool);
     mutex_release(&s->mutex);
     mutex_release(&s->stores_mutex);
+    mutex_release(&s->lender_mutex);
     mem_free((char *)(uintptr_t)s->config.identity);
     mem_free((char *)(uintptr_t)s->config.dir);
     mem_free(s->dir);

@@ -40,6 +40,9 @@ struct snapshots {
     struct mutex stores_mutex; /* It guards the next two, and is held during their call. */
     stored_protections_fn *read_stores;
     void *stores;
+    struct mutex lender_mutex; /* likewise */
+    image_lend_fn *lend;
+    void *lender;
     struct mutex mutex; /* It guards what follows. */
     struct snapshots_pending *running;
 };
@@ -93,9 +96,9 @@ enum shoal_err snapshots__check_shard(const struct archive_collection *from,
                                       const struct catalog_collection *c, size_t shard,
                                       struct errbuf *why);
 
-/* Adds a sealed collection with all its shards to a file. */
-enum shoal_err snapshots__put_sealed(struct snapshots *s, struct archive_writer *w,
-                                     const struct sealed_image *image, struct errbuf *why);
+/* Adds a collection that sleeps in sealed shards to a file. */
+enum shoal_err snapshots__put_sleeper(struct snapshots *s, struct archive_writer *w,
+                                      const struct catalog_collection *asleep, struct errbuf *why);
 
 /* A new name for a snapshot. */
 void snapshots__name(const struct snapshots *s, struct slice collection, size_t shard,

@@ -43,15 +43,39 @@ static enum shoal_err put_shard(struct snapshots *s, struct archive_writer *w,
     return SHOAL_OK;
 }
 
-enum shoal_err snapshots__put_sealed(struct snapshots *s, struct archive_writer *w,
-                                     const struct sealed_image *image, struct errbuf *why)
+struct image_writing {
+    struct snapshots *s;
+    struct archive_writer *w;
+};
+
+/* An image_use_fn. */
+static enum shoal_err put_image(void *writing, const struct sealed_image *image, struct errbuf *why)
 {
+    const struct image_writing *to = writing;
     const struct collection_head *head = image->head;
-    TRY(archive_put_collection(w, head->name, head->settings, &head->schema, why));
+    TRY(archive_put_collection(to->w, head->name, head->settings, &head->schema, why));
     for (size_t i = 0; i < head->shards_len; i++) {
-        TRY(put_shard(s, w, image, i, why));
+        TRY(put_shard(to->s, to->w, image, i, why));
     }
     return SHOAL_OK;
+}
+
+void snapshots_set_lender(struct snapshots *s, image_lend_fn *lend, void *lender)
+{
+    SCOPED_LOCK(&s->lender_mutex);
+    s->lend = lend;
+    s->lender = lender;
+}
+
+enum shoal_err snapshots__put_sleeper(struct snapshots *s, struct archive_writer *w,
+                                      const struct catalog_collection *asleep, struct errbuf *why)
+{
+    SCOPED_LOCK(&s->lender_mutex);
+    return s->lend != NULL
+               ? s->lend(s->lender, asleep, put_image, &(struct image_writing){ s, w }, why)
+               : err_set(why, SHOAL_EUNAVAILABLE,
+                         "the collection `%s` sleeps in a store, which only shoald can read",
+                         asleep->name);
 }
 
 enum shoal_err snapshots_write_sealed(struct snapshots *s, const struct sealed_image *image,
@@ -63,6 +87,6 @@ enum shoal_err snapshots_write_sealed(struct snapshots *s, const struct sealed_i
     uint64_t bytes = 0;
     TRY(archive_writer_new(path, clock_wall_ns(s->config.clock) / NS_PER_S, &w, why));
     archive_put_origin(w, (struct archive_origin){ head->taken_us, head->cluster });
-    TRY(snapshots__put_sealed(s, w, image, why));
+    TRY(put_image(&(struct image_writing){ s, w }, image, why));
     return archive_finish(w, &bytes, sha256, why);
 }

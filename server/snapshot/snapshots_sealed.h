@@ -43,6 +43,14 @@ struct sealed_image {
     struct block_place place;
 };
 
+typedef enum shoal_err image_use_fn(void *arg, const struct sealed_image *image,
+                                    struct errbuf *why);
+/* Calls `use` with the image of a collection that sleeps in sealed shards. */
+typedef enum shoal_err image_lend_fn(void *lender, const struct catalog_collection *asleep,
+                                     image_use_fn *use, void *arg, struct errbuf *why);
+/* With it, a snapshot's file is made without waking. NULL ends that, and waits for a call. */
+void snapshots_set_lender(struct snapshots *s, image_lend_fn *lend, void *lender);
+
 /* As snapshots_wake. The nodes make their shards straight from the objects. */
 SHOAL_MUST_CHECK enum shoal_err snapshots_wake_sealed(struct snapshots *s,
                                                       const struct catalog_collection *asleep,

@@ -383,11 +383,21 @@ static enum shoal_err make_ready(const struct taking *t, const struct catalog_co
     return SHOAL_OK;
 }
 
+/* A backup copies a sleeper's parts itself, and comes here only if it cannot. */
+static bool reads_sleepers(const struct taking *t)
+{
+    return t->is_file && t->sealing == NULL && t->only == SNAPSHOT_WHOLE;
+}
+
 static enum shoal_err take_collection(struct taking *t, const struct catalog_collection *c,
                                       struct errbuf *why)
 {
     if (gateway_check_zones(t->s->config.gateway, &c->zones, why) != SHOAL_OK) {
         return err_prefix(why, SHOAL_EDENIED, "collection %s", c->name);
+    }
+    if (catalog_is_asleep(c) && c->sleep.is_sealed && reads_sleepers(t)) {
+        t->points += c->sleep.points;
+        return snapshots__put_sleeper(t->s, t->w, c, why);
     }
     if (catalog_is_asleep(c)) { /* It fell asleep again just now. */
         t->is_outdated = true;
@@ -418,11 +428,13 @@ static enum shoal_err take_collection(struct taking *t, const struct catalog_col
     return t->is_outdated ? refuse_changed(why, c) : SHOAL_OK;
 }
 
-/* Gives the collection as it is now, or NULL. It lives until the next call. It is woken first. */
+/* Gives the collection as it is now, or NULL. It lives until the next call. It is woken if need be.
+ */
 static enum shoal_err look_up(struct taking *t, struct slice name,
                               const struct catalog_collection **out, struct errbuf *why)
 {
-    const enum shoal_err rc = gateway_wake(gateway_parts(t->s->config.gateway), name, GATEWAY_FILES,
+    const enum shoal_err rc = gateway_wake(gateway_parts(t->s->config.gateway), name,
+                                           reads_sleepers(t) ? GATEWAY_READS : GATEWAY_FILES,
                                            t->deadline_ns, why);
     catalog_map_unref(t->map);
     t->map = directory_map(t->s->config.directory);

@@ -161,6 +161,19 @@ def test_documents_words_and_contexts_are_read_alike(pair: Pair) -> None:
     assert "d" in sleeping(home)
 
 
+def test_a_snapshot_file_of_a_sleeper_is_whole_and_does_not_wake_it(pair: Pair) -> None:
+    home, bare = pair
+    fill(home, random.Random(SEED), 100, shard_number=2)
+    everything = {"limit": 100, "with_vector": True}
+    awake = home.ok("POST", "/collections/c/points/scroll", everything)
+    put_to_sleep(pair, "c")
+    name = bare.ok("POST", "/collections/c/snapshots")["name"]
+    bare.ok("PUT", "/collections/copy/snapshots/recover",
+            {"location": f"file://{bare.data}/snapshots/c/{name}"})
+    assert bare.ok("POST", "/collections/copy/points/scroll", everything) == awake
+    assert list(sleeping(home)) == ["c"]
+
+
 def test_shard_keys_choose_among_sealed_shards(pair: Pair) -> None:
     home, bare = pair
     home.ok("PUT", "/collections/c",

@@ -41,7 +41,7 @@ static const struct json_key collection_keys[] = {
     { JSON_FIELD("shards_short_of_copies", struct collection_status, shortfalls),
       .description = "How many have too few replicas." },
     { JSON_FIELD("asleep", struct collection_status, is_asleep), .if_empty = JSON_LEFT_OUT,
-      .description = "It is kept in the backup store until it is used." },
+      .description = "It is kept in the backup store until it is written to." },
     { JSON_FIELD("trouble", struct collection_status, sum.trouble), .if_empty = JSON_LEFT_OUT,
       .description = "What is wrong with it." },
 };
