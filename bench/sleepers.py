@@ -4,7 +4,7 @@
 
 One collection of 100 points falls asleep. Its snapshot is then linked under many names, and a new
 server adopts them all, as a successor does. For each number, the first search of some and the first
-write to others are timed. With `--gateway` the requests go through a process that is only a gateway.
+write to others are timed. With `--gateway` the requests go through a mere gateway.
 """
 
 import argparse
