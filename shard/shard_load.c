@@ -194,6 +194,11 @@ static enum shoal_err take_row(void *arg, uint64_t row, const struct point_id *i
     if (row < l->g->next_row || row >= l->meta->next_row) {
         return misfit(why, "meta and rows do not fit: row", row);
     }
+    for (uint32_t i = 0; i < l->schema.spaces_len; i++) {
+        if (vectors->of[i] != NULL && row - row % CHUNK_ROWS < l->schema.spaces[i].first_row) {
+            return misfit(why, "schema and rows do not fit: row", row);
+        }
+    }
     uint64_t given = 0;
     if (generation_skip_to(l->g, row) != SHOAL_OK ||
         generation_append(l->g, id, vectors, &given) != SHOAL_OK) {

@@ -131,6 +131,7 @@ struct field *fields_unfilled(const struct fields *fields)
 struct fields_loading {
     struct arena *arena;
     struct fields *out;
+    size_t len_max;
 };
 
 static enum shoal_err field_seen(void *arg, struct slice key, struct slice sealed,
@@ -143,8 +144,8 @@ static enum shoal_err field_seen(void *arg, struct slice key, struct slice seale
     if (rc != SHOAL_OK || slice_is(key, NEXT_KEY)) {
         return rc;
     }
-    if (out->len == FIELDS_MAX) {
-        return err_set(why, SHOAL_ECORRUPT, "state.mdb: over %d fields", FIELDS_MAX);
+    if (out->len == l->len_max) {
+        return err_set(why, SHOAL_ECORRUPT, "state.mdb: over %zu fields", l->len_max);
     }
     rc = from_record(key, v, l->arena, &out->items[out->len], why);
     out->len += rc == SHOAL_OK;
@@ -163,11 +164,11 @@ enum shoal_err state_fields_load(const struct state *s, struct store_txn *txn, s
     if (n == 0) {
         return SHOAL_OK;
     }
-    out->items = arena_array(arena, n < FIELDS_MAX ? n : FIELDS_MAX, sizeof(*out->items));
+    struct fields_loading l = { arena, out, n < FIELDS_MAX ? n : FIELDS_MAX };
+    out->items = arena_array(arena, l.len_max, sizeof(*out->items));
     if (out->items == NULL) {
         return no_memory(why);
     }
-    struct fields_loading l = { .arena = arena, .out = out };
     return store_each(txn, s->tables[STATE_FIELDS], slice_make(NULL, 0), field_seen, &l, why);
 }
 
