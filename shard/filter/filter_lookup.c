@@ -2,7 +2,10 @@
  *
  * Of a `must` clause the conditions that cost a look-up or two are asked first. If few rows are
  * left over then, the others (ranges, prefixes, nested clauses) are left to the payloads of these:
- * a range over half of a shard costs more than a hundred payloads. */
+ * a range over half of a shard costs more than a hundred payloads.
+ *
+ * In a remote state the lookup is rehearsed first, so that its postings come in one round. Those of
+ * the costly conditions beside cheap ones come later, if they are needed. */
 #include "shard/filter/filter_lookup.h"
 
 #include "base/work.h"
@@ -104,7 +107,9 @@ static enum shoal_err look_up(struct lookup *l, const struct filter_condition *c
     if (c->name.len > 0) {
         return look_up_path(l, c, out, why);
     }
-    return c->kind->look_up != NULL ? c->kind->look_up(l, c, NULL, out, why) : SHOAL_OK;
+    return c->kind->look_up != NULL && !l->postings.is_rehearsal
+               ? c->kind->look_up(l, c, NULL, out, why)
+               : SHOAL_OK;
 }
 
 /* --- clauses ---------------------------------------------------------------------------------- */
@@ -118,7 +123,7 @@ static enum shoal_err look_up_must(struct lookup *l, const struct filter_conditi
         if ((c->kind->is_cheap != NULL && c->kind->is_cheap(c)) != cheap) {
             continue;
         }
-        if (v->maybe.len == 0 && !v->maybe.others) {
+        if (v->maybe.len == 0 && !v->maybe.others && !(cheap && l->postings.is_rehearsal)) {
             return SHOAL_OK;
         }
         if (cheap || rows_count(&v->maybe) > FEW_ROWS) {
@@ -263,6 +268,20 @@ static enum shoal_err note_tenant(struct lookup *l, const struct filter_clause *
     return SHOAL_OK;
 }
 
+/* It finds no rows, which must reach neither the cache nor the result. */
+static enum shoal_err rehearse(struct lookup l, const struct filter_clause *root,
+                               struct errbuf *why)
+{
+    struct filter_found unused = { .exact = false };
+    struct verdict v;
+    l.postings.is_rehearsal = true;
+    l.postings.ranges = NULL;
+    l.postings.words = NULL;
+    l.g = NULL;
+    l.out = &unused;
+    return look_up_clause(&l, root, &v, why);
+}
+
 enum shoal_err filter_look_up(const struct filter *f, const struct state *state,
                               struct store_txn *txn, struct range_cache *ranges,
                               const struct generation *g, struct arena *arena,
@@ -292,7 +311,8 @@ enum shoal_err filter_look_up(const struct filter *f, const struct state *state,
         .rows = meta.next_row,
         .out = out,
     };
-    rc = look_up_clause(&l, &f->root, &v, why);
+    rc = store_is_remote(txn) ? rehearse(l, &f->root, why) : SHOAL_OK;
+    rc = rc == SHOAL_OK ? look_up_clause(&l, &f->root, &v, why) : rc;
     postings_end(&l.postings);
     if (rc != SHOAL_OK) {
         return rc;

@@ -3,6 +3,7 @@
 
 #include "base/array.h"
 #include "base/hash.h"
+#include "base/order.h"
 #include "base/work.h"
 #include "shard/state/postings_key.h"
 
@@ -10,6 +11,8 @@
 
 /* The work of reaching an entry of the table. */
 #define ENTRY_STEPS 64u
+/* The runs of further blocks are fetched when they are read. */
+#define EXPECTED_BLOCKS_MAX 1024u
 
 /* --- keys and values -------------------------------------------------------------------------- */
 
@@ -100,7 +103,8 @@ enum shoal_err posting__open_run(struct slice key, struct slice sealed, struct p
     const size_t head = STATE_SEAL_LEN + POSTING_RUN_HEAD_LEN;
     const size_t len = sealed.len < head ? 0 : (sealed.len - head) / POSTING_PAIR_LEN;
     if (key.len != POSTING_RUN_KEY_LEN || len == 0 || len > POSTING_RUN_MAX ||
-        sealed.len != head + len * POSTING_PAIR_LEN) {
+        sealed.len != head + len * POSTING_PAIR_LEN ||
+        posting__block_at(key.data + POSTING_HEAD_LEN) >= POSTING_BLOCKS_MAX) {
         return posting__unfit(why);
     }
     const size_t rows_end = head + len * sizeof(uint16_t);
@@ -148,6 +152,32 @@ enum shoal_err postings_entry_check(struct slice key, struct slice sealed, struc
 }
 
 /* --- walking ---------------------------------------------------------------------------------- */
+
+void posting__expect(const struct postings *p, const struct posting_key *head)
+{
+    if (store_is_remote(p->txn)) {
+        struct posting_key last = *head;
+        memset(last.bytes + last.len, UINT8_MAX, sizeof(last.bytes) - last.len);
+        store_expect_range(p->txn, p->state->tables[STATE_POSTINGS], posting__key(head),
+                           slice_make(last.bytes, sizeof(last.bytes)));
+    }
+}
+
+/* A walk also looks for the block behind the last one. */
+void posting__expect_codes(const struct postings *p, uint32_t field, uint64_t low, uint64_t high)
+{
+    struct state_meta meta;
+    if (!store_is_remote(p->txn) || state_meta_get(p->state, p->txn, &meta, NULL) != SHOAL_OK) {
+        return;
+    }
+    const uint64_t blocks = min_u64((meta.next_row >> ROWS_BLOCK_BITS) + 2, EXPECTED_BLOCKS_MAX);
+    for (uint64_t block = 0; block < blocks; block++) {
+        const struct posting_key first = posting__run_key(field, block, low, 0);
+        const struct posting_key last = posting__run_key(field, block, high, UINT16_MAX);
+        store_expect_range(p->txn, p->state->tables[STATE_POSTINGS], posting__key(&first),
+                           posting__key(&last));
+    }
+}
 
 enum shoal_err posting__walk_open(struct postings *p, struct slice head, struct posting_walk *w,
                                   struct errbuf *why)
@@ -206,6 +236,27 @@ static enum shoal_err no_memory(struct errbuf *why)
     return err_set(why, SHOAL_ENOMEM, "out of memory for the rows of a filter");
 }
 
+static bool is_as_said(const struct rows_block *b)
+{
+    const uint16_t *list = b->data;
+    uint32_t faults = 0;
+    for (uint32_t i = 1; !b->dense && i < b->len; i++) {
+        faults += list[i - 1] >= list[i];
+    }
+    return b->dense ? rows_block_dense(b->number, b->data).len == b->len : faults == 0;
+}
+
+/* Whoever has made a sealed state may have sealed anything, and sets are sized by their lengths. */
+static enum shoal_err open_walked(const struct postings *p, const struct posting_walk *w,
+                                  struct rows_block *out, struct errbuf *why)
+{
+    TRY(posting__open_block(w->key, w->sealed, p->arena, out, why));
+    return !store_is_sealed(p->state->store) ||
+                   (out->number < POSTING_BLOCKS_MAX && is_as_said(out))
+               ? SHOAL_OK
+               : posting__unfit(why);
+}
+
 static enum shoal_err read_value(struct postings *p, const struct posting_key *head,
                                  struct rows *out, struct errbuf *why)
 {
@@ -215,6 +266,10 @@ static enum shoal_err read_value(struct postings *p, const struct posting_key *h
     size_t len = 0;
     size_t cap = 0;
     *out = rows_none();
+    posting__expect(p, head);
+    if (p->is_rehearsal) {
+        return SHOAL_OK;
+    }
     enum shoal_err rc = posting__walk_open(p, posting__key(head), &w, why);
     if (rc != SHOAL_OK) {
         return rc;
@@ -224,7 +279,7 @@ static enum shoal_err read_value(struct postings *p, const struct posting_key *h
         if (w.key.len != w.head.len + POSTING_BLOCK_LEN) {
             return posting__unfit(why);
         }
-        rc = posting__open_block(w.key, w.sealed, p->arena, &b, why);
+        rc = open_walked(p, &w, &b, why);
         if (rc != SHOAL_OK) {
             return rc;
         }
@@ -265,13 +320,17 @@ enum shoal_err postings_prefix(struct postings *p, uint32_t field, struct slice 
     const struct posting_key head = posting__head(field, POSTING_VALUE, prefix);
     struct posting_walk w;
     struct rows_block b;
+    posting__expect(p, &head);
+    if (p->is_rehearsal) {
+        return SHOAL_OK;
+    }
     enum shoal_err rc = posting__walk_open(p, posting__key(&head), &w, why);
     if (rc != SHOAL_OK) {
         return rc;
     }
     for (rc = posting__walk_seek(&w, w.head, why); rc == SHOAL_OK;
          rc = posting__walk_next(&w, why)) {
-        rc = posting__open_block(w.key, w.sealed, p->arena, &b, why);
+        rc = open_walked(p, &w, &b, why);
         if (rc != SHOAL_OK) {
             return rc;
         }
@@ -291,6 +350,10 @@ static enum shoal_err each_value(struct postings *p, uint32_t field, enum postin
     struct posting_walk w;
     struct rows_block b;
     bool enough = false;
+    if (p->is_rehearsal) { /* Other readers than filters may have enough soon. */
+        posting__expect(p, &head);
+        return SHOAL_OK;
+    }
     if (after.len > 0) { /* behind its last block */
         from = posting__head(field, kind, after);
         posting__put_block(&from, UINT64_MAX);
@@ -306,7 +369,7 @@ static enum shoal_err each_value(struct postings *p, uint32_t field, enum postin
         }
         const struct slice value = slice_make(w.key.data + POSTING_HEAD_LEN,
                                               w.key.len - POSTING_HEAD_LEN - POSTING_BLOCK_LEN);
-        rc = posting__open_block(w.key, w.sealed, p->arena, &b, why);
+        rc = open_walked(p, &w, &b, why);
         if (rc != SHOAL_OK) {
             return rc;
         }
@@ -400,7 +463,7 @@ static enum shoal_err each_entry(const struct postings *p, const struct posting_
         const enum shoal_err rc = posting__open_run_whole(w->key, w->sealed, &run, why);
         return rc != SHOAL_OK ? rc : each_of_run(&run, each, arg, why);
     }
-    const enum shoal_err rc = posting__open_block(w->key, w->sealed, p->arena, &b, why);
+    const enum shoal_err rc = open_walked(p, w, &b, why);
     return rc != SHOAL_OK ? rc : each_of_block(w->key, &b, each, arg, why);
 }
 

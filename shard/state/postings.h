@@ -64,6 +64,9 @@ struct postings {
     struct range_cache *ranges;     /* NULL in a write transaction */
     const struct word_parts *words; /* of the same applied index; NULL: words are not looked up */
     struct store_cursor *cursor;    /* NULL until the first read; closed by postings_end */
+    /* Reads find no rows, and only tell a remote store what they would read. A reader that has gone
+     * through its reads in this way then gets all their postings in one round. */
+    bool is_rehearsal;
 };
 
 void postings_end(struct postings *p); /* before the transaction ends; twice is fine */

@@ -9,6 +9,8 @@
 #define POSTING_BLOCK_LEN 6 /* row numbers stay below 2^64: 48 bits above the low 16 */
 #define POSTING_HEAD_LEN 6  /* field, kind, zero */
 #define POSTING_KEY_MAX (POSTING_HEAD_LEN + POSTING_VALUE_MAX + POSTING_BLOCK_LEN)
+/* No shard has so many. Walks count one block further, which must not wrap around. */
+#define POSTING_BLOCKS_MAX (UINT64_C(1) << 47)
 /* Kind 'o': block, code, row. */
 #define POSTING_RUN_KEY_LEN (POSTING_HEAD_LEN + POSTING_BLOCK_LEN + 8 + 2)
 
@@ -86,6 +88,11 @@ struct posting_walk {
     struct slice head;
     struct slice key, sealed;
 };
+
+/* For a remote store: the keys that begin with `head` will be read; the runs of a field with codes
+ * from `low` to `high` will be, in each block. */
+void posting__expect(const struct postings *p, const struct posting_key *head);
+void posting__expect_codes(const struct postings *p, uint32_t field, uint64_t low, uint64_t high);
 
 enum shoal_err posting__walk_open(struct postings *p, struct slice head, struct posting_walk *w,
                                   struct errbuf *why);

@@ -105,6 +105,9 @@ enum shoal_err postings_ordered(struct postings *p, const struct posting_order *
 {
     const struct posting_key head = posting__head(order->field, POSTING_CODE, slice_make(NULL, 0));
     struct ordered o = { .order = order, .each = each, .arg = arg };
+    const uint64_t start = order->descending ? order->high : order->low;
+    posting__expect_codes(p, order->field, 0, 0);
+    posting__expect_codes(p, order->field, start, start);
     enum shoal_err rc = posting__walk_open(p, posting__key(&head), &o.walk, why);
     uint64_t block = 0;
     while (rc == SHOAL_OK && order->low <= order->high) {
@@ -112,7 +115,8 @@ enum shoal_err postings_ordered(struct postings *p, const struct posting_order *
         if (rc != SHOAL_OK) {
             break;
         }
-        if (o.walk.key.len != POSTING_RUN_KEY_LEN) {
+        if (o.walk.key.len != POSTING_RUN_KEY_LEN ||
+            posting__block_at(o.walk.key.data + POSTING_HEAD_LEN) >= POSTING_BLOCKS_MAX) {
             return posting__unfit(why);
         }
         block = posting__block_at(o.walk.key.data + POSTING_HEAD_LEN);

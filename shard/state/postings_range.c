@@ -146,6 +146,10 @@ static enum shoal_err read_range(struct postings *p, const struct posting_range 
     if (range->low > range->high) {
         return SHOAL_OK;
     }
+    posting__expect_codes(p, range->field, range->low, range->high);
+    if (p->is_rehearsal) {
+        return SHOAL_OK;
+    }
     enum shoal_err rc = posting__walk_open(p, posting__key(&head), &w, why);
     if (rc != SHOAL_OK) {
         return rc;

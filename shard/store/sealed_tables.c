@@ -8,6 +8,9 @@
 
 enum { LEVEL_ROOT, LEVEL_BRANCH, LEVEL_LEAF, LEVELS_LEN };
 
+/* The leaves of one range that are expected. Behind them a cursor reads ahead by itself. */
+#define RANGE_LEAVES_MAX 256U
+
 struct sealed_table {
     struct table_use use;
     uint64_t entries, bytes;
@@ -348,6 +351,47 @@ void tables_announce(struct tables_txn *txn, store_table t, const struct slice *
             announce(&a, refs[i]);
         }
     }
+}
+
+/* A walk ends at the entry behind its range, which may be in the next leaf. */
+static enum shoal_err expect_range(const struct table_access *a, struct slice first,
+                                   struct slice last)
+{
+    uint32_t left = RANGE_LEAVES_MAX;
+    uint32_t in_root = 0;
+    TRY(place_in(&a->table->root, first, &in_root));
+    for (; in_root < a->table->root.len && left > 0; in_root++) {
+        struct table_ref ref;
+        struct table_page branch;
+        struct table_pin *pin = NULL;
+        uint32_t at = 0;
+        uint32_t end = 0;
+        TRY(child_at(a, &a->table->root, in_root, &ref));
+        TRY(load(a, ref, TABLE_LOOKUPS, &branch, &pin));
+        TRY(place_in(&branch, first, &at));
+        TRY(table_page_rank(&branch, last, true, &end) ? SHOAL_OK : SHOAL_ECORRUPT);
+        for (; at <= end && at < branch.len && left > 0; at++) {
+            TRY(child_at(a, &branch, at, &ref));
+            left = !is_missing(a, ref) || table_pins_expect(a->pins, ref) ? left - 1 : 0;
+        }
+        left = end < branch.len ? 0 : left;
+    }
+    return SHOAL_OK;
+}
+
+/* As above, a failure is left to the read that follows. */
+void tables_expect_range(struct tables_txn *txn, store_table t, struct slice first,
+                         struct slice last)
+{
+    struct table_access a;
+    if (is_remote(txn, t, &a)) {
+        (void)expect_range(&a, first, last);
+    }
+}
+
+bool tables_are_remote(const struct tables_txn *txn)
+{
+    return !txn->is_held;
 }
 
 /* --- cursors ---------------------------------------------------------------------------------- */

@@ -43,6 +43,9 @@ enum shoal_err tables_get(struct tables_txn *txn, store_table t, struct slice ke
 enum shoal_err tables_get_many(struct tables_txn *txn, store_table t, const struct slice *keys,
                                size_t len, struct slice *values);
 void tables_announce(struct tables_txn *txn, store_table t, const struct slice *keys, size_t len);
+void tables_expect_range(struct tables_txn *txn, store_table t, struct slice first,
+                         struct slice last);
+bool tables_are_remote(const struct tables_txn *txn);
 uint64_t tables_count(const struct tables_txn *txn, store_table t);
 uint64_t tables_bytes(const struct tables_txn *txn, store_table t);
 

@@ -40,7 +40,7 @@
 #define STORE_TABLES_MAX 32
 #define STORE_READERS_MAX 1024
 #define STORE_MANY_MAX 16
-#define STORE_SEALED_STEPS 64u
+#define STORE_SEALED_STEPS 256u
 /* Kept back for store_write_freeing, in the map and (store_reserve.h) on the disk: deleting copies
  * pages before it frees any. */
 #define STORE_RESERVE_BYTES (4u << 20)
@@ -143,6 +143,13 @@ enum shoal_err store_get_many(struct store_txn *txn, store_table t, const struct
 /* Says that this thread will soon look these keys up, in any transaction. A sealed store fetches
  * them in one round with whatever the thread reads next. Others do nothing. */
 void store_announce(struct store_txn *txn, store_table t, const struct slice *keys, size_t len);
+/* Says that cursors of this transaction will soon read the keys from `first` to `last`. A sealed
+ * store fetches all such ranges of a table in one round, when it first lacks a page of it. */
+void store_expect_range(struct store_txn *txn, store_table t, struct slice first,
+                        struct slice last);
+/* Whether the transaction is of a sealed store that has no local copy, so that reads cost rounds.
+ */
+bool store_is_remote(const struct store_txn *txn);
 /* Whether store_get_many should expect its pages on the disk, and ask for them together. */
 void store_expect_disk(struct store *s, bool on_disk);
 enum shoal_err store_put(struct store_txn *txn, store_table t, struct slice key, struct slice value,

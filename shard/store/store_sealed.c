@@ -35,3 +35,15 @@ void store_announce(struct store_txn *txn, store_table t, const struct slice *ke
         tables_announce(txn->sealed, t, keys, len);
     }
 }
+
+bool store_is_remote(const struct store_txn *txn)
+{
+    return txn->sealed != NULL && tables_are_remote(txn->sealed);
+}
+
+void store_expect_range(struct store_txn *txn, store_table t, struct slice first, struct slice last)
+{
+    if (txn->sealed != NULL) {
+        tables_expect_range(txn->sealed, t, first, last);
+    }
+}

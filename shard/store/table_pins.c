@@ -5,6 +5,7 @@
 #include "base/order.h"
 
 #include <assert.h>
+#include <stddef.h>
 #include <stdlib.h>
 
 /* From here on, pins whose lifetime is over are dropped. */
@@ -14,6 +15,7 @@
 #define AHEAD_GROWTHS_MAX 4U
 /* Lookups follow each other by chance too, so they read ahead only after so many misses. */
 #define LOOKUPS_STREAK_MIN 2U
+#define EXPECTED_MAX 2048U
 
 void table_pins_release(struct table_pins *p)
 {
@@ -21,6 +23,7 @@ void table_pins_release(struct table_pins *p)
         mem_free(p->items[i]);
     }
     mem_free((void *)p->items);
+    mem_free(p->expected);
 }
 
 static size_t place_after(const struct table_pins *p, uint64_t offset)
@@ -129,44 +132,89 @@ static void insert(struct table_pins *p, struct table_pin *pin)
     p->bytes += pin->len;
 }
 
+/* The pins that are being fetched. Each has the bytes of a range, until `out` is NULL. */
 struct pin_batch {
-    struct table_pin *items[STORE_MANY_MAX];
+    struct pack_range *ranges;
+    size_t len;
 };
+
+static struct table_pin *pin_of(void *bytes)
+{
+    return bytes == NULL ? NULL : (void *)((char *)bytes - offsetof(struct table_pin, bytes));
+}
 
 static void pin_batch_release(struct pin_batch *b)
 {
-    for (size_t i = 0; i < STORE_MANY_MAX; i++) {
-        mem_free(b->items[i]);
+    for (size_t i = 0; i < b->len; i++) {
+        mem_free(pin_of(b->ranges[i].out));
     }
+    mem_free(b->ranges);
 }
 SCOPE_VALUE(struct pin_batch, pin_batch_release);
 
+/* The pages are in order. */
+static enum shoal_err fetch(struct table_pins *p, const struct table_ref *refs, size_t len,
+                            enum table_way way, uint64_t ahead)
+{
+    SCOPED(pin_batch_release) struct pin_batch b = { mem_array(len, sizeof(*b.ranges)), 0 };
+    TRY_ALLOC(b.ranges);
+    drop_old(p);
+    b.len = plan(p, refs, len, way, ahead, b.ranges);
+    size_t bytes = p->bytes;
+    for (struct pack_range *range = b.ranges; range < b.ranges + b.len; range++) {
+        bytes += range->len;
+        TRY(bytes <= TABLE_PINS_BYTES_MAX ? SHOAL_OK : SHOAL_ETOOBIG);
+        struct table_pin *pin = mem_alloc(sizeof(*pin) + range->len);
+        TRY_ALLOC(pin);
+        *pin = (struct table_pin){ .offset = range->offset, .len = range->len, .used = p->step };
+        range->out = pin->bytes;
+    }
+    TRY(ARRAY_RESERVE(NULL, p->items, p->len, &p->cap, b.len));
+    const bool is_scan = ahead > 4 * AHEAD_BYTES_FIRST;
+    TRY(sealed_reader_read(p->reader, b.ranges, b.len, is_scan ? BLOCK_SCAN : BLOCK_LOOKUP, NULL));
+    for (size_t i = 0; i < b.len; i++) {
+        insert(p, pin_of(TAKE(b.ranges[i].out)));
+    }
+    return SHOAL_OK;
+}
+
+bool table_pins_expect(struct table_pins *p, struct table_ref ref)
+{
+    return p->expected_len < EXPECTED_MAX &&
+           ARRAY_PUSH(NULL, p->expected, p->expected_len, &p->expected_cap, ref) == SHOAL_OK;
+}
+
+static uint64_t bytes_fetched(const struct table_pins *p)
+{
+    struct sealed_reader_stats stats;
+    sealed_reader_stats(p->reader, &stats);
+    return stats.fetched_bytes;
+}
+
+/* Lookups that the cache answers begin no reading ahead: they may have been announced, and what
+ * lies behind them would cost one more round. */
+static enum shoal_err fetch_ahead(struct table_pins *p, const struct table_ref *refs, size_t len,
+                                  enum table_way way)
+{
+    const uint64_t before = bytes_fetched(p);
+    const uint64_t ahead = bytes_ahead(p, refs, len, way);
+    TRY(fetch(p, refs, len, way, ahead));
+    p->streak = ahead == 0 && bytes_fetched(p) == before ? 0 : p->streak;
+    return SHOAL_OK;
+}
+
+/* Nothing was fetched since the pages were expected, so they are still missing. */
 enum shoal_err table_pins_fetch(struct table_pins *p, struct table_ref *refs, size_t len,
                                 enum table_way way)
 {
-    assert(len > 0 && len <= STORE_MANY_MAX);
-    struct pack_range ranges[STORE_MANY_MAX];
-    SCOPED(pin_batch_release) struct pin_batch batch = { 0 };
-    qsort(refs, len, sizeof(*refs), by_offset);
-    drop_old(p);
-    const uint64_t ahead = bytes_ahead(p, refs, len, way);
-    const size_t ranges_len = plan(p, refs, len, way, ahead, ranges);
-    size_t bytes = p->bytes;
-    for (size_t i = 0; i < ranges_len; i++) {
-        bytes += ranges[i].len;
-        TRY(bytes <= TABLE_PINS_BYTES_MAX ? SHOAL_OK : SHOAL_ETOOBIG);
-        struct table_pin *pin = batch.items[i] = mem_alloc(sizeof(*pin) + ranges[i].len);
-        TRY_ALLOC(pin);
-        *pin = (struct table_pin){ .offset = ranges[i].offset, .len = ranges[i].len };
-        pin->used = p->step;
-        ranges[i].out = pin->bytes;
+    assert(len > 0);
+    if (p->expected_len == 0) {
+        qsort(refs, len, sizeof(*refs), by_offset);
+        return fetch_ahead(p, refs, len, way);
     }
-    TRY(ARRAY_RESERVE(NULL, p->items, p->len, &p->cap, ranges_len));
-    const bool is_scan = ahead > 4 * AHEAD_BYTES_FIRST;
-    TRY(sealed_reader_read(p->reader, ranges, ranges_len, is_scan ? BLOCK_SCAN : BLOCK_LOOKUP,
-                           NULL));
-    for (size_t i = 0; i < ranges_len; i++) {
-        insert(p, TAKE(batch.items[i]));
-    }
-    return SHOAL_OK;
+    TRY(ARRAY_SPLICE(NULL, p->expected, p->expected_len, &p->expected_cap, 0, refs, len));
+    const size_t all = p->expected_len;
+    p->expected_len = 0;
+    qsort(p->expected, all, sizeof(*refs), by_offset);
+    return fetch(p, p->expected, all, TABLE_LOOKUPS, 0);
 }

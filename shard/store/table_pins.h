@@ -31,6 +31,8 @@ struct table_pins {
     struct table_pin **items; /* ascending by offset */
     size_t len, cap;
     size_t bytes;
+    struct table_ref *expected; /* come with the next fetch */
+    size_t expected_len, expected_cap;
     uint64_t last_begin, last_end; /* of what was fetched last */
     uint32_t streak;               /* of misses that have followed each other */
 };
@@ -41,8 +43,10 @@ enum table_way { TABLE_LOOKUPS, TABLE_FORWARD, TABLE_BACKWARD };
 void table_pins_release(struct table_pins *p);
 /* Returns NULL if the page is not there. */
 struct table_pin *table_pins_find(struct table_pins *p, struct table_ref ref);
-/* Fetches 1 to STORE_MANY_MAX pages in one round, and sorts `refs`, which lie within the stream.
- * SHOAL_ENOMEM, and the errors of sealed_reader_read. */
+/* Has the next fetch bring a page too. Returns false if no more are taken. */
+bool table_pins_expect(struct table_pins *p, struct table_ref ref);
+/* Fetches some pages that are missing in one round, and may sort `refs`. Here and above, pages lie
+ * within the stream. SHOAL_ENOMEM, and the errors of sealed_reader_read. */
 SHOAL_MUST_CHECK enum shoal_err table_pins_fetch(struct table_pins *p, struct table_ref *refs,
                                                  size_t len, enum table_way way);
 

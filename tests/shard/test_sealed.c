@@ -206,6 +206,26 @@ static void test_it_refuses_writes_and_what_is_not_its_own(void **state)
     assert_int_equal(sealed_open(&config, &other, NULL), SHOAL_ECORRUPT);
 }
 
+static uint64_t rounds_of_count(struct fixture *f, const char *filter)
+{
+    const struct shard_request q = { SHARD_COUNT, .sees_hidden = true,
+                                     .count.filter = test_filter(filter) };
+    open_sealed(f, 0, NULL);
+    assert_int_equal(answer(f, q), SHOAL_OK);
+    return f->source.rounds;
+}
+
+static void test_the_postings_of_a_filter_come_in_one_round(void **state)
+{
+    struct fixture *f = *state;
+    assert_int_equal(rounds_of_count(f, "{\"must\":[{\"key\":\"n\",\"range\":{\"gte\":20}}]}"), 1);
+    assert_int_equal(
+        rounds_of_count(f, "{\"should\":[{\"key\":\"n\",\"match\":{\"any\":[3,500,997]}},"
+                           "{\"key\":\"n\",\"range\":{\"gte\":200,\"lt\":300}}],"
+                           "\"must\":[{\"key\":\"tag\",\"match\":{\"any\":[\"t1\",\"t9\"]}}]}"),
+        1);
+}
+
 /* --- a store that misbehaves ------------------------------------------------------------------ */
 
 static bool names_object(const struct fixture *f, const struct errbuf *why)
@@ -260,6 +280,33 @@ static void test_a_failure_in_any_round_fails_the_request(void **state)
         }
     }
     f->source.meanwhile = NULL;
+}
+
+static enum shoal_err open_and_ask(struct fixture *f, struct errbuf *why)
+{
+    const struct sealed_config config = config_of(f);
+    SCOPED(arena_release) struct arena arena = arena_make(SIZE_MAX);
+    struct shard_request q = { SHARD_SCROLL, .scroll = { .limit = 20, .what.with_payload = true } };
+    struct shard_answer a;
+    TRY(sealed_open(&config, &f->sealed, why));
+    TRY(shard_answer(f->sealed, &q, &arena, &a));
+    assert_int_equal(a.len, 20);
+    return SHOAL_OK;
+}
+
+static void test_failed_allocations_leave_nothing(void **state)
+{
+    struct fixture *f = *state;
+    bool has_failed = true;
+    close_sealed(f);
+    for (long nth = 0; has_failed; nth++) {
+        struct errbuf why = { 0 };
+        test_heap_fail_thread_at(nth);
+        const enum shoal_err rc = open_and_ask(f, &why);
+        has_failed = test_heap_fail_never();
+        assert_true(rc == SHOAL_OK || (has_failed && rc == SHOAL_ENOMEM));
+        close_sealed(f); /* The teardown finds what has leaked. */
+    }
 }
 
 /* --- turning it back -------------------------------------------------------------------------- */
@@ -400,18 +447,80 @@ static void test_a_publication_has_nothing_deleted_and_no_operations(void **stat
     compare_all(f, f->sealed);
 }
 
+struct late_writes {
+    struct fixture *f;
+    bool is_done;
+};
+
+static void write_late(void *arg)
+{
+    struct fixture *f = arg;
+    sample_upsert(&f->rig, &f->seeded.source, 300, 200);
+    note_answers(f);
+}
+
+/* Word files are written after the segments, and before the view is taken. The writer has a thread
+ * of its own, as it would in a server. */
+static enum shoal_err write_file_late(void *arg, const char *path, const void *data, size_t len,
+                                      struct errbuf *why)
+{
+    struct late_writes *late = arg;
+    struct thread writer;
+    if (!late->is_done && strstr(path, WORD_FILE_SUFFIX) != NULL) {
+        late->is_done = true;
+        TRY(thread_start(&writer, "late", write_late, late->f, why));
+        thread_join(&writer);
+    }
+    return disk_real()->write_whole(disk_real()->arg, path, data, len, why);
+}
+
+static void test_writes_beside_the_sealing_are_in_it(void **state)
+{
+    static struct late_writes late;
+    static struct disk disk;
+    struct fixture *f = *state;
+    struct shard_info info;
+    char dir[DISK_PATH_MAX];
+    struct errbuf why = { 0 };
+    struct snapshot_info woken;
+    late = (struct late_writes){ f, true };
+    disk = *disk_real();
+    disk.write_whole = write_file_late;
+    disk.arg = &late;
+    f->rig.config.disk = &disk;
+    rig_reopen(&f->rig);
+    sample_upsert(&f->rig, &f->seeded.source, 2000000, 10);
+    late.is_done = false;
+    seal_to(f, &f->source, false, &f->head);
+    assert_true(late.is_done);
+    open_sealed(f, 0, NULL);
+    shard_info(f->sealed, &info);
+    assert_true(info.growing_rows > 0 && info.dead_rows > 0);
+    compare_all(f, f->sealed);
+    assert_int_equal(answer(f, (struct shard_request){ .kind = SHARD_VERIFY }), SHOAL_OK);
+    compare_all(f, f->sealed);
+    const struct sealed_source source = config_of(f).source;
+    const struct shard_config config = woken_config(f, 22, dir);
+    expect_ok(sealed_install(&config, &source, true, NULL, &woken, &why), &why);
+    check_woken(f, &config);
+}
+
 int main(void)
 {
+    test_heap_install();
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_it_answers_as_the_live_shard),
         cmocka_unit_test(test_one_that_is_read_often_is_copied_and_needs_no_store),
         cmocka_unit_test(test_it_refuses_writes_and_what_is_not_its_own),
+        cmocka_unit_test(test_the_postings_of_a_filter_come_in_one_round),
         cmocka_unit_test(test_wrong_bytes_fail_by_name_and_are_not_kept),
         cmocka_unit_test(test_a_failure_in_any_round_fails_the_request),
+        cmocka_unit_test(test_failed_allocations_leave_nothing),
         cmocka_unit_test(test_it_becomes_a_live_shard_with_its_words),
         cmocka_unit_test(test_it_gives_the_members_of_a_snapshot),
         cmocka_unit_test(test_a_later_sealing_sends_what_has_changed),
         cmocka_unit_test(test_a_publication_has_nothing_deleted_and_no_operations),
+        cmocka_unit_test(test_writes_beside_the_sealing_are_in_it),
     };
     return cmocka_run_group_tests_name("sealed", tests, setup, teardown);
 }

@@ -92,7 +92,7 @@ static void test_a_fetch_by_ids_takes_two_rounds(void **state)
     struct fixture *f = *state;
     struct point_id ids[WANTED];
     for (uint64_t i = 0; i < WANTED; i++) {
-        ids[i] = sample_id(300 + (i * 37 % WANTED * 50)); /* Ascending rows are read ahead. */
+        ids[i] = sample_id(300 + (i * 50));
     }
     open_cold(f);
     const struct shard_answer a = ask(

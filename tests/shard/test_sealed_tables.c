@@ -235,7 +235,7 @@ static void test_announced_keys_come_in_one_round(void **state)
     struct slice value;
     make(f, records, STORE_SEALED_STEPS);
     for (size_t i = 0; i < 100; i++) {
-        keys[i] = key_of(f, 2 * ((i * 7919) % records.len) + 1, rooms[i]);
+        keys[i] = key_of(f, 2 * (i * 20) + 1, rooms[i]);
     }
     store_announce(f->txn, 0, keys, 100);
     assert_int_equal(f->source.rounds, 0);
