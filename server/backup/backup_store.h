@@ -69,6 +69,11 @@ struct backup_store_config {
      * store's words, or empty for never. It may be NULL. */
     void (*note_expiry)(void *arg, const char *name, const char *expiry);
     void *arg;
+    const char *subject; /* what errors call a bucket; NULL: the store of the backups */
+    /* NAME=VALUE, in the place of all AWS_ variables unless there are none. The last of a name
+     * counts. They are needed only while the store is opened. */
+    const char *const *variables;
+    size_t variables_len;
 };
 
 /* Opens /DIR, file:///DIR, or s3://BUCKET/PREFIX (s3_config.h). SHOAL_EINVAL. */
@@ -85,6 +90,11 @@ SHOAL_MUST_CHECK enum shoal_err backup_store_s3(const char *place,
  * query, of up to S3_TARGET_MAX bytes. */
 SHOAL_MUST_CHECK enum shoal_err backup_store_s3_read(struct backup_store *s, const char *target,
                                                      struct buf *out, struct errbuf *why);
+/* Writes an object of such a store only if it has this ETag, or for an empty one only if it is
+ * missing. SHOAL_ECONFLICT. */
+SHOAL_MUST_CHECK enum shoal_err backup_store_s3_put_if(struct backup_store *s, const char *name,
+                                                       struct slice bytes, const char *etag,
+                                                       struct errbuf *why);
 
 /* Takes the result of reading an object that must be there, and turns it into SHOAL_ECORRUPT if the
  * fault is the object's: it is lost or too large, or the store shows it and cannot read it. */

@@ -47,6 +47,7 @@ struct s3_store {
     const _Atomic uint64_t *deadline_ns;
     void (*note_expiry)(void *arg, const char *name, const char *expiry);
     void *arg;
+    const char *subject;
     char url[S3_URL_MAX];
     char place[S3_URL_MAX]; /* BUCKET/PREFIX */
     char region[S3_REGION_MAX + 1];
@@ -66,6 +67,7 @@ struct s3_request {
     const char *field;  /* a further one, as s3_sign takes it; may be NULL */
     struct buf *answer; /* NULL: dropped */
     bool is_for_source;
+    bool is_conditional; /* It fails with SHOAL_ECONFLICT. */
     /* Of the last try: */
     const struct s3_store *store;
     struct s3_keys keys;
@@ -142,7 +144,7 @@ static bool is_transient(const struct s3_request *r)
 
 static const char *subject_of(const struct s3_request *r)
 {
-    return r->is_for_source ? "the S3 server" : "the store of the backups";
+    return r->is_for_source ? "the S3 server" : r->store->subject;
 }
 
 /* SHOAL_EUNAVAILABLE: another try may succeed. */
@@ -152,6 +154,9 @@ static enum shoal_err translate(const struct s3_request *r, struct errbuf *why)
         return SHOAL_OK;
     }
     const struct slice code = error_code(r);
+    if (r->is_conditional && (r->status == 412 || slice_is(code, "NoSuchKey"))) {
+        return SHOAL_ECONFLICT;
+    }
     if (r->status == 404) {
         return strcmp(r->method, "PUT") == 0 || slice_is(code, "NoSuchBucket")
                    ? err_set(why, SHOAL_EINVAL, "%s has no such bucket", subject_of(r))
@@ -313,6 +318,19 @@ static enum shoal_err s3_put(struct backup_store *base, const char *name, struct
     return rc;
 }
 
+enum shoal_err backup_store_s3_put_if(struct backup_store *s, const char *name, struct slice bytes,
+                                      const char *etag, struct errbuf *why)
+{
+    char field[sizeof("if-match:") + RANGE_ETAG_MAX];
+    (void)snprintf(field, sizeof(field), "if-match:%s", etag);
+    struct s3_request r = { .method = "PUT",
+                            .name = name,
+                            .body = bytes,
+                            .field = etag[0] == '\0' ? "if-none-match:*" : field,
+                            .is_conditional = true };
+    return ask((struct s3_store *)s, &r, why);
+}
+
 /* S3 may answer 200 for a copy that has failed. The caller reads the object back. */
 static enum shoal_err s3_copy(struct backup_store *base, const char *from, const char *to,
                               bool may_share, struct errbuf *why)
@@ -448,11 +466,30 @@ static const struct backup_store_ops ops = {
     .free = s3_free,
 };
 
+/* s3_config_read takes a function without an argument of ours. */
+static thread_local const struct backup_store_config *opening;
+
+static char *variable_of_opening(const char *name)
+{
+    const size_t len = strlen(name);
+    if (opening->variables_len == 0 || !slice_begins(slice_from_str(name), "AWS_")) {
+        return getenv(name);
+    }
+    for (size_t i = opening->variables_len; i-- > 0;) {
+        const char *given = opening->variables[i];
+        if (given != NULL && strncmp(given, name, len) == 0 && given[len] == '=') {
+            return (char *)given + len + 1;
+        }
+    }
+    return NULL;
+}
+
 enum shoal_err backup_store_s3(const char *place, const struct backup_store_config *config,
                                struct backup_store **out, struct errbuf *why)
 {
     struct s3_config bucket;
-    TRY(s3_config_read(place, getenv, &bucket, why));
+    opening = config;
+    TRY(s3_config_read(place, variable_of_opening, &bucket, why));
     struct s3_store *s = mem_calloc(1, sizeof(*s));
     TRY_ALLOC(s);
     s->base.ops = &ops;
@@ -462,6 +499,7 @@ enum shoal_err backup_store_s3(const char *place, const struct backup_store_conf
     s->deadline_ns = config->deadline_ns;
     s->note_expiry = config->note_expiry;
     s->arg = config->arg;
+    s->subject = config->subject != NULL ? config->subject : "the store of the backups";
     http_pool_init(&s->pool, BACKUP_CALLS_MAX);
     atomic_init(&s->index_missed_ns, UINT64_MAX);
     memcpy(s->url, bucket.url, sizeof(s->url));

@@ -20,6 +20,10 @@ def md5_of(body):
     return base64.b64encode(hashlib.md5(body).digest()).decode()
 
 
+def etag_of(body):
+    return f'"{hashlib.md5(body).hexdigest()}"'
+
+
 def signature(method, path, fields, names, scope, when, payload, secret):
     heads = "".join(f"{n}:{' '.join(fields[n].split())}\n" for n in names.split(";"))
     path, _, query = path.partition("?")
@@ -70,6 +74,8 @@ class Bucket:
                 if status == 200:
                     for name, value in bucket.fields(self.path).items():
                         self.send_header(name, value)
+                    if self.command == "GET":
+                        self.send_header("ETag", etag_of(body))
                     if self.path in bucket.archived:
                         self.send_header("x-amz-storage-class", "GLACIER")
                 self.end_headers()
@@ -118,6 +124,9 @@ class Bucket:
                 elif not self.is_signed(body):
                     self.refuse(403, "SignatureDoesNotMatch")
                 elif self.headers["If-None-Match"] == "*" and self.path in bucket.objects:
+                    self.refuse(412, "PreconditionFailed")
+                elif (wanted := self.headers["If-Match"]) and wanted != etag_of(
+                        bucket.objects.get(self.path, b"")):
                     self.refuse(412, "PreconditionFailed")
                 elif source := self.headers["x-amz-copy-source"]:
                     if "x-amz-copy-source" not in self.headers["Authorization"]:
