@@ -10,6 +10,7 @@
 #include "server/gateway/gateway_config.h"
 #include "server/node/eraser.h"
 #include "server/node/log_loss.h"
+#include "server/publication/publications.h"
 #include "server/snapshot/snapshots.h"
 
 #include <assert.h>
@@ -40,6 +41,7 @@ struct engine {
     struct store_cache *store_cache;
     struct gateway *gateway;
     struct snapshots *snapshots;
+    struct publications *publications;
     char identity[IDENTITY_LEN + 1];
     bool is_new; /* the identity was made now */
     char name[CATALOG_NAME_MAX + 1];
@@ -263,6 +265,7 @@ static enum shoal_err open_parts(struct engine *e, const struct engine_config *c
     TRY(store_cache_new(&config->store_cache, config->data_dir, config->budget.disk_bytes_max,
                         &e->store_cache, why));
     TRY(open_gateway(e, config));
+    TRY(publications_new(e->gateway, config->publication_roots, &e->publications, why));
     return open_snapshots(e, config, why);
 }
 
@@ -337,6 +340,7 @@ void engine_close(struct engine *e)
     engine_stop(e);
     eraser_free(e->eraser);
     snapshots_free(e->snapshots);
+    publications_free(e->publications);
     gateway_free(e->gateway);
     store_cache_free(e->store_cache);
     node_close(e->node);
@@ -381,6 +385,11 @@ struct gateway *engine_gateway(struct engine *e)
 struct snapshots *engine_snapshots(struct engine *e)
 {
     return e->snapshots;
+}
+
+struct publications *engine_publications(struct engine *e)
+{
+    return e->publications;
 }
 
 struct node *engine_node(struct engine *e)

@@ -52,6 +52,7 @@ struct engine_config {
     uint64_t erase_within_ms;          /* as in struct eraser_config */
     uint64_t replace_after_ms;         /* of nodes that stay away; 0: ENGINE_REPLACE_AFTER_MS */
     struct store_cache_config store_cache;
+    const char *publication_roots; /* as publication_place.h has them; NULL: none */
 };
 
 /* How long a node may be away until its replicas are made anew on others. */
@@ -79,10 +80,11 @@ void engine_close(struct engine *e);
 SHOAL_MUST_CHECK enum shoal_err engine_wait_ready(struct engine *e, uint64_t deadline_ns,
                                                   struct errbuf *why);
 
-struct gateway *engine_gateway(struct engine *e);     /* NULL without its role */
-struct snapshots *engine_snapshots(struct engine *e); /* NULL without the gateway role */
-struct node *engine_node(struct engine *e);           /* NULL without its role */
-struct catalog_seat *engine_seat(struct engine *e);   /* NULL without data */
+struct gateway *engine_gateway(struct engine *e);           /* NULL without its role */
+struct snapshots *engine_snapshots(struct engine *e);       /* NULL without the gateway role */
+struct publications *engine_publications(struct engine *e); /* likewise */
+struct node *engine_node(struct engine *e);                 /* NULL without its role */
+struct catalog_seat *engine_seat(struct engine *e);         /* NULL without data */
 struct directory *engine_directory(struct engine *e);
 const char *engine_name(const struct engine *e);
 

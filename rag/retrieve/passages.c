@@ -368,7 +368,7 @@ static enum shoal_err search(struct gateway *g, const struct hybrid_search *s,
         rc = search_vectors(s, out, why);
     }
     if (rc != SHOAL_OK || out->len == 0 || !(lacks_index || word_index_is_due(g, s->collection)) ||
-        gateway_sleeps(g, slice_from_str(s->collection->name))) {
+        gateway_is_sealed(g, slice_from_str(s->collection->name))) {
         return rc;
     }
     struct errbuf trouble = { 0 };

@@ -33,7 +33,7 @@ enum shoal_err tenant_index_ensure(struct call *call)
     struct collection *part = NULL;
     const struct slice name = call_collection_name(call);
     if (name.len == 0 || !caller_shares(call->caller, name) ||
-        gateway_sleeps(call->gateway, name)) {
+        gateway_is_sealed(call->gateway, name)) {
         return SHOAL_OK;
     }
     if (call_collection(call, &part) != SHOAL_OK) {

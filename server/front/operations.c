@@ -22,7 +22,9 @@ extern const struct handler get_status_handler, get_caller_handler, resource_han
     list_tenants_handler, list_owners_handler, get_tenant_handler, create_tenant_handler,
     change_tenant_handler, delete_tenant_handler, erase_tenant_handler, create_key_handler,
     rotate_key_handler, revoke_key_handler, optimize_collection_handler, verify_collection_handler,
-    sleep_collection_handler, wake_collection_handler, verify_backups_handler, erase_points_handler;
+    sleep_collection_handler, wake_collection_handler, verify_backups_handler, erase_points_handler,
+    publish_collection_handler, withdraw_publication_handler, attach_publication_handler,
+    detach_publication_handler, list_publications_handler;
 
 const char *const option_names[OPTIONS_LEN] = { "wait",           "ordering", "timeout",
                                                 "consistency",    "priority", "checksum",
@@ -328,6 +330,16 @@ static const struct operation rows[] = {
       .handler = &restore_backup_handler },
     { "delete_backup", "DELETE", "/v1/snapshots/{s}", NEEDS_OPERATOR, OPTION_TIMEOUT, SLOW,
       .handler = &delete_backup_handler },
+    { "publish_collection", "POST", "/v1/collections/{c}/publish", NEEDS_OPERATOR, OPTION_TIMEOUT,
+      SLOW, .handler = &publish_collection_handler, .tag = "Publications" },
+    { "list_publications", "GET", "/v1/publications", NEEDS_OPERATOR, OPTION_TIMEOUT, READS | LISTS,
+      .handler = &list_publications_handler },
+    { "attach_publication", "PUT", "/v1/publications/{name}", NEEDS_OPERATOR, OPTION_TIMEOUT,
+      SLOW | LISTS, .handler = &attach_publication_handler },
+    { "detach_publication", "DELETE", "/v1/publications/{name}", NEEDS_OPERATOR, OPTION_TIMEOUT,
+      WAITS, .handler = &detach_publication_handler },
+    { "withdraw_publication", "POST", "/v1/publications/withdraw", NEEDS_OPERATOR, OPTION_TIMEOUT,
+      SLOW, .handler = &withdraw_publication_handler },
     { "get_cluster", "GET", "/cluster", NEEDS_OPERATOR, OPTION_TIMEOUT, READS | FREE,
       .route = rest_get_cluster, .tag = "Cluster",
       DESCRIBED(.summary = "Shows the nodes in the format of Qdrant's API.",

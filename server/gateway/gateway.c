@@ -152,11 +152,18 @@ enum shoal_err gateway_collection(struct gateway *g, struct slice name, struct c
     return look_up_any(g, name, clock_mono_ns(g->config.clock) + WAKE_NS, out, why);
 }
 
-bool gateway_sleeps(struct gateway *g, struct slice name)
+static bool sleeps(struct gateway *g, struct slice name)
 {
     SCOPED(catalog_map_unref) struct catalog_map *m = gateway_map(g);
     const struct catalog_collection *c = catalog_map_resolve(m, name);
     return c != NULL && catalog_is_asleep(c);
+}
+
+bool gateway_is_sealed(struct gateway *g, struct slice name)
+{
+    SCOPED(catalog_map_unref) struct catalog_map *m = gateway_map(g);
+    const struct catalog_collection *c = catalog_map_resolve(m, name);
+    return c == NULL || catalog_is_asleep(c);
 }
 
 enum shoal_err gateway_prepare_read(struct gateway *g, struct slice name,
@@ -164,7 +171,7 @@ enum shoal_err gateway_prepare_read(struct gateway *g, struct slice name,
                                     struct errbuf *why)
 {
     SCOPED(collection_unref) struct collection *c = NULL;
-    if (!gateway_sleeps(g, name)) {
+    if (!sleeps(g, name)) {
         return SHOAL_OK;
     }
     if (session != NULL && session->len > 0) { /* Another gateway may have woken it for a write. */
@@ -550,8 +557,8 @@ enum shoal_err gateway_collection_info(struct gateway *g, struct slice name, uin
     struct collection *c = NULL;
     const uint64_t revision = revision_of(g, name); /* before the shards are asked */
     /* Counts and sizes are no data, so a gateway outside the collection's zones tells them too. */
-    enum shoal_err rc = gateway_sleeps(g, name) ? look_up_any(g, name, deadline_ns, &c, why)
-                                                : get_collection(g, name, &c, NULL, why);
+    enum shoal_err rc = sleeps(g, name) ? look_up_any(g, name, deadline_ns, &c, why)
+                                        : get_collection(g, name, &c, NULL, why);
     if (rc != SHOAL_OK) {
         return rc;
     }

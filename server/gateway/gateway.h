@@ -114,8 +114,9 @@ typedef enum shoal_err gateway_read_fn(void *arg, const struct catalog_collectio
                                        uint64_t deadline_ns, struct collection **out,
                                        struct errbuf *why);
 void gateway_set_reader(struct gateway *g, gateway_read_fn *read, void *arg);
-/* Tells whether the collection sleeps. A read then adds no index that it can do without. */
-bool gateway_sleeps(struct gateway *g, struct slice name);
+/* Tells whether the collection sleeps, or is not in the catalog, as a publication is not. A read
+ * then adds no index that it can do without. */
+bool gateway_is_sealed(struct gateway *g, struct slice name);
 /* Gives a collection that the catalog lacks: an attached publication. If there is none either, it
  * returns SHOAL_ENOTFOUND and leaves `why` alone. */
 typedef enum shoal_err gateway_find_fn(void *arg, struct slice name, struct collection **out,

@@ -259,6 +259,7 @@ static void take(struct options *o)
     o->audit_log = config_string(c, "audit-log");
     o->request_log = config_string(c, "request-log");
     o->request_log_every = config_u64(c, "request-log-every");
+    o->publication_roots = config_string(c, "publication-roots");
     o->backup_to = config_string(c, "backup-to");
     o->backup_every_ms = config_u64(c, "backup-every");
     o->sleep_after_ms = config_u64(c, "sleep-after");

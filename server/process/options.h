@@ -60,8 +60,9 @@ struct options {
     const char *audit_log;      /* NULL: none */
     const char *request_log;    /* the same */
     uint64_t request_log_every;
-    const char *backup_to;    /* NULL: <data>/backups */
-    uint64_t backup_every_ms; /* 0: when asked */
+    const char *publication_roots; /* one a line; NULL: none */
+    const char *backup_to;         /* NULL: <data>/backups */
+    uint64_t backup_every_ms;      /* 0: when asked */
     uint64_t backup_keep;
     uint64_t sleep_after_ms; /* 0: when asked */
     const char *log_level;

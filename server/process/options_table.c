@@ -311,13 +311,21 @@ static const struct config_option rows[] = {
       .section = "Backups",
       .max = 10000,
       .help = "How many of the latest scheduled backups are kept; 0: all." },
+    { .key = "publication-roots",
+      .kind = CONFIG_STRING,
+      .value = "ADDRESS",
+      .section = "Backups",
+      .repeats = true,
+      .in_lines = true,
+      .help = "Allows publishing to and attaching from within /DIR, s3://BUCKET/PREFIX or "
+              "https://HOST/PATH; any allows all. May be given several times." },
     { .key = "sleep-after",
       .kind = CONFIG_DURATION_MS,
       .fallback = "0ms",
       .value = "TIME",
       .section = "Backups",
-      .help = "A collection that is idle for this long moves to the store of --backup-to, and the "
-              "next request restores it. 0: never." },
+      .help = "A collection that is idle for this long moves to the store of --backup-to, and is "
+              "read from there until a write restores it. 0: never." },
     { .key = "threads",
       .kind = CONFIG_U64,
       .fallback = "0",

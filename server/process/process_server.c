@@ -130,6 +130,7 @@ static enum shoal_err open_engine(struct process *p, struct errbuf *why)
         .erase_within_ms = o->erase_within_ms,
         .copy_bytes_per_s = o->copy_bytes_per_s,
         .replace_after_ms = o->replace_after_ms,
+        .publication_roots = o->publication_roots,
         .scrub = { .bytes_per_s = o->scrub_bytes_per_s, .every_ms = o->scrub_every_ms },
     };
     TRY(store_cache_configure(o->config, &config.store_cache, why));
@@ -172,6 +173,7 @@ static enum shoal_err open_rest(struct process *p, struct errbuf *why)
         .gateway = engine_gateway(p->engine),
         .snapshots = engine_snapshots(p->engine),
         .backups = p->backups,
+        .publications = engine_publications(p->engine),
         .usage = lease_client_usage(p->lease_client),
         .costs = p->costs,
         .version = SHOAL_VERSION,

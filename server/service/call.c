@@ -7,6 +7,7 @@
 #include "server/gateway/gateway_config.h"
 #include "server/gateway/gateway_fence.h"
 #include "server/module.h"
+#include "server/publication/publication_records.h"
 #include "server/service/operation_id.h"
 
 #include <assert.h>
@@ -85,11 +86,25 @@ static void release_collection(void *collection)
     collection_unref(collection);
 }
 
+/* The threads that share a batch do not have the pins of the call's own thread. */
+static bool is_own_publication(const struct call *call, struct slice name)
+{
+    if (call->collection == NULL || !slice_is(name, call->collection->name)) {
+        return false;
+    }
+    SCOPED(catalog_map_unref) struct catalog_map *m = gateway_map(call->gateway);
+    return attachment_find(m, name) != NULL;
+}
+
 enum shoal_err call_other_collection(struct call *call, struct slice name,
                                      const struct collection **out, struct errbuf *why)
 {
     struct collection *c = NULL;
     *out = NULL;
+    if (is_own_publication(call, name)) {
+        *out = call->collection;
+        return SHOAL_OK;
+    }
     for (const struct call_cleanup *held = call->cleanups; held != NULL; held = held->next) {
         c = held->thing;
         if (held->release == release_collection && slice_is(name, c->name)) {

@@ -17,6 +17,8 @@
 #include "server/limits/cost_tally.h"
 #include "server/limits/storage_quota.h"
 #include "server/module.h"
+#include "server/publication/publications.h"
+#include "server/service/call_publication.h"
 #include "server/service/call_zones.h"
 #include "server/service/collection_counters.h"
 #include "server/service/operation_counters.h"
@@ -339,6 +341,9 @@ static enum shoal_err work_in_memory(struct call *call, service_work_fn *work)
 
 static enum shoal_err try_work(struct call *call, service_work_fn *work)
 {
+    SCOPED(publication_pins_end) struct publication_pins pins = { .len = 0 };
+    publication_pins_begin(&pins);
+    TRY(call_publication_enter(call));
     TRY(wake(call));
     TRY(await_copy(call));
     TRY(MODULE_HOOK(before_work, call));

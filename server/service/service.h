@@ -32,6 +32,8 @@ struct service_config {
     struct gateway *gateway;           /* brings limiter, metrics, clock and randomness */
     struct snapshots *snapshots;       /* NULL: this process keeps none */
     struct backups *backups;           /* NULL: this process keeps none */
+    struct publications *publications; /* NULL: this process keeps none */
+    bool is_for_publication;           /* Its data are temporary, so it refuses all changes. */
     const struct usage_sources *usage; /* NULL: this process keeps no limits */
     struct cost_tally *costs;          /* NULL: this process counts no costs by month */
     const char *version;               /* "0.1.0" */

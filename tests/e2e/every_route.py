@@ -296,6 +296,12 @@ REQUESTS = {
         "readers": [{"path": "a/", "readers": ["user:a"]}]}),
     "POST /v1/collections/{c}/sources/{name}/sync": (
         "/v1" + C + "/sources/s/sync?timeout=9", {"until": "words", "wait_ms": 5, "rescan": True}),
+    "POST /v1/collections/{c}/publish": ("/v1" + C + "/publish?timeout=9", {
+        "address": "s3://bucket/p", "force": True, "grace_s": 5, "environment": ["AWS_REGION=r"]}),
+    "PUT /v1/publications/{name}": ("/v1/publications/p", {
+        "address": "s3://bucket/p", "every_s": 5, "max_age_s": 60}),
+    "DELETE /v1/publications/{name}": ("/v1/publications/p", None),
+    "POST /v1/publications/withdraw": ("/v1/publications/withdraw", {"address": "s3://bucket/p"}),
     "DELETE /v1/collections/{c}/sources/{name}": ("/v1" + C + "/sources/s", None),
     "GET /v1/tenants": ("/v1/tenants?limit=2&offset=a", None),
     "PUT /v1/tenants/{t}": ("/v1/tenants/made", {"limits": "search=requests:5/s", "parent": "ada"}),

@@ -150,6 +150,10 @@ def check_valid(victims, table):
             # It has no model of the example's name; test_model_check.py has some.
             if " /v1/model-checks/" in name and status in (404, 503):
                 continue
+            # It has no roots for publications, and the victim has tenants; see test_publications.py.
+            if (" /v1/publications/" in name and status in (403, 404)) or (
+                    name.endswith("/publish") and status == 400):
+                continue
             # This server names no store to sleep in; test_sleep.py has one.
             if status >= 300 and (name, status) != ("POST /v1/collections/{c}/sleep", 400):
                 refused.append(said)

@@ -12,6 +12,7 @@
 #include "server/front/qdrant/settings.h"
 #include "server/front/qdrant/settings_tables.h"
 #include "server/module.h"
+#include "server/service/call_publication.h"
 
 struct collection_description {
     const char *name;
@@ -76,15 +77,11 @@ static enum shoal_err describe(struct call *call, const void *request, void *rep
 {
     struct collection_description *out = reply;
     const struct collection *c = call->collection;
-    const struct catalog_map *m = call_map(call);
+    const struct catalog_collection *stored = NULL;
     bool has_documents = false;
     uint32_t space = 0;
     (void)request;
-    TRY_ALLOC(m);
-    const struct catalog_collection *stored = catalog_map_find(m, slice_from_str(c->name));
-    if (stored == NULL) {
-        return refuse_no_collection(&call->why, call->names[0]);
-    }
+    TRY(call_stored_collection(call, slice_from_str(c->name), &stored));
     out->name = c->name;
     TRY(stored_settings_read(call, stored, &out->settings));
     rest_settings_reset_invalid(&out->settings);

@@ -328,7 +328,7 @@ static enum shoal_err list(struct call *call, const void *request, void *reply)
     TRY(documents_list(call_strict(call), q, page));
     TRY(known_fields_check_order(call, q->order_by));
     /* Without it later lists are only slow. */
-    if (page->wants_index && !gateway_sleeps(call->gateway, slice_from_str(call->part->name))) {
+    if (page->wants_index && !gateway_is_sealed(call->gateway, slice_from_str(call->part->name))) {
         const enum shoal_err rc = documents_index_times(
             call->gateway, slice_from_str(call->part->name), true, &call->ctx, &trouble);
         if (rc != SHOAL_OK) {

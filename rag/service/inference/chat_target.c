@@ -8,6 +8,7 @@
 #include "rag/service/inference/models.h"
 #include "server/gateway/gateway_fence.h"
 #include "server/gateway/gateway_sleep.h"
+#include "server/publication/publication_records.h"
 
 /* Returns a reference to the caller's collection that the name may mean, or NULL. A tag must not
  * lead a question past a collection that is local_only or has zones. */
@@ -27,7 +28,8 @@ static struct collection *collection_named(struct call *call, struct slice name)
     return NULL;
 }
 
-/* A collection that zones keep from the call must not be taken for a model of that name. */
+/* A collection that zones keep from the call, or a publication that cannot be read, must not be
+ * taken for a model of that name. */
 static enum shoal_err check_zones(struct call *call, struct slice name)
 {
     if (name.len == 0 || !caller_covers(call->caller, name)) {
@@ -36,7 +38,8 @@ static enum shoal_err check_zones(struct call *call, struct slice name)
     SCOPED(catalog_map_unref) struct catalog_map *m = gateway_map(call->gateway);
     SCOPED(collection_unref) struct collection *c = NULL;
     const struct catalog_collection *found = catalog_map_resolve(m, name);
-    return found != NULL && (found->zones.is_limited || call->ctx.zones != NULL)
+    const bool has_zones = found != NULL && (found->zones.is_limited || call->ctx.zones != NULL);
+    return has_zones || attachment_find(m, name) != NULL
                ? caller_collection(call->caller, call->gateway, name, &c, &call->why)
                : SHOAL_OK;
 }

@@ -7,6 +7,7 @@
 #include "models/routing/model_fleet.h"
 #include "models/routing/model_price.h"
 #include "rag/parts.h"
+#include "server/publication/publication_records.h"
 
 /* An error's text repeats at most so many bytes of a name. */
 #define QUOTE_MAX 200
@@ -180,6 +181,15 @@ enum shoal_err models_list(struct call *call, struct model_list *out)
                                                             : has_documents(call, c->name))) {
             out->entries[out->len++] =
                 (struct model_entry){ c->name, "collection", NULL, "", 0, 0 };
+        }
+    }
+    size_t attached_len = 0;
+    struct catalog_record *const *attached = catalog_records_list(map, ATTACHMENT_KIND,
+                                                                  &attached_len);
+    for (size_t i = 0; i < attached_len; i++) {
+        const char *name = attached[i]->name;
+        if (attachment_find(map, slice_from_str(name)) != NULL && has_documents(call, name)) {
+            out->entries[out->len++] = (struct model_entry){ name, "collection", NULL, "", 0, 0 };
         }
     }
     return SHOAL_OK;

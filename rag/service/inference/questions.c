@@ -18,6 +18,7 @@
 #include "rag/service/documents/source_left_out.h"
 #include "rag/service/inference/models.h"
 #include "rag/service/tools/tool_run.h"
+#include "server/service/call_publication.h"
 #include "server/service/reply.h"
 #include "server/service/request.h"
 #include "server/service/service.h"
@@ -79,10 +80,9 @@ static enum shoal_err take_fields(struct json_reader *r, struct json_value list,
 static enum shoal_err find_stored(struct call *call, const char *name, struct json_doc **doc,
                                   struct json_value *out)
 {
-    SCOPED(catalog_map_unref) struct catalog_map *m = gateway_map(call->gateway);
-    const struct catalog_collection *c = catalog_map_find(m,
-                                                          slice_from_str(call->collection->name));
-    if (c == NULL || strstr(c->settings, name) == NULL) {
+    const struct catalog_collection *c = NULL;
+    TRY(call_stored_collection(call, slice_from_str(call->collection->name), &c));
+    if (strstr(c->settings, name) == NULL) {
         return SHOAL_OK;
     }
     TRY(json_parse(slice_from_str(c->settings), doc, NULL));

@@ -16,6 +16,8 @@
 #include "server/front/qdrant/status.h"
 #include "server/gateway/gateway_fence.h"
 #include "server/module.h"
+#include "server/publication/publication_records.h"
+#include "server/service/call_publication.h"
 #include "server/service/call_zones.h"
 #include "server/service/points/collection_copy.h"
 #include "shard/field/field.h"
@@ -37,7 +39,8 @@ enum shoal_err rest_collection_exists(struct rest_call *call)
 {
     const struct catalog_map *m = call_map(&call->base);
     TRY_ALLOC(m);
-    const bool exists = catalog_map_resolve(m, call->base.names[0]) != NULL;
+    const bool exists = catalog_map_resolve(m, call->base.names[0]) != NULL ||
+                        attachment_find(m, call->base.names[0]) != NULL;
     return rest_answer(call, &qdrant_exists_type, &exists);
 }
 
@@ -299,12 +302,8 @@ static enum shoal_err warn_of_tenant_filter(struct rest_call *call,
 enum shoal_err rest_get_collection(struct rest_call *call)
 {
     const struct slice name = call->base.names[0];
-    const struct catalog_map *m = call_map(&call->base);
-    TRY_ALLOC(m);
-    const struct catalog_collection *c = catalog_map_resolve(m, name);
-    if (c == NULL) {
-        return refuse_no_collection(&call->base.why, name);
-    }
+    const struct catalog_collection *c = NULL;
+    TRY(call_stored_collection(&call->base, name, &c));
     struct collection_report r = { .warnings_len = 0 };
     TRY(rest_settings_of(c, call->base.arena, &r.settings, &call->base.why));
     TRY(rest_settings_warn(&r.settings, c->shards[0].replicas_len, call->base.arena, r.warning));

@@ -12,6 +12,7 @@
 #include "server/module.h"
 #include "server/node/eraser.h"
 #include "server/node/node_expiry.h"
+#include "server/publication/publication_records.h"
 #include "server/service/reply.h"
 #include "server/service/service.h"
 
@@ -71,11 +72,11 @@ struct erasure_receipt {
 static const struct json_type holders_type = {
     REPLY_RAW("{\"type\":\"array\",\"items\":{\"type\":\"object\",\"properties\":{"
         JSON_PROPERTY("kind", "\"enum\":[\"backup\",\"sleep\",\"file\",\"unread\",\"untold\","
-                              "\"cache\"]",
+                              "\"cache\",\"publication\"]",
                       "A backup, a snapshot of a collection that slept, a snapshot or another copy "
                       "in a data directory, a place that could not be listed, a store of "
-                      "backups that could not be told of the erasure, or the cache of a gateway "
-                      "that may have read the collection while it slept.") ","
+                      "backups that could not be told of the erasure, the cache of a gateway that "
+                      "may have read the collection while it slept, or a publication.") ","
         JSON_PROPERTY("name", JSON_IS("string"), "Its name or path, or the error.") ","
         JSON_PROPERTY("where", JSON_IS("string"), "Its process, or the zone of its store.") "}}}"),
 };
@@ -262,6 +263,22 @@ static enum shoal_err list_caches(struct call *call, struct slice collection, st
                                 clock_mono_ns(call->ctx.clock) + CACHES_NS, put_cache, w);
 }
 
+/* Nobody knows what their readers have kept, so they count until they are withdrawn. */
+static enum shoal_err list_publications(struct call *call, const struct catalog_map *m,
+                                        struct slice collection, struct json_writer *w)
+{
+    size_t len = 0;
+    struct catalog_record *const *records = catalog_records_list(m, PUBLISHED_KIND, &len);
+    for (size_t i = 0; i < len; i++) {
+        struct published_record r;
+        TRY(publication_record_read(&published_record_type, records[i]->value, &r, &call->why));
+        if (collection.len == 0 || slice_is(collection, r.collection)) {
+            put_holder(w, "publication", slice_from_str(r.address), NULL);
+        }
+    }
+    return SHOAL_OK;
+}
+
 /* A gateway without a node is not asked as one. An empty name stands for snapshots of all. */
 static void list_snapshots(struct call *call, struct slice collection, struct json_writer *w)
 {
@@ -306,6 +323,7 @@ static enum shoal_err sum_up(struct call *call, const struct catalog_map *m,
         list_stores(call, collection, are_nodes_clean, deadline_ns, &w);
         TRY(list_caches(call, collection, &w));
     }
+    TRY(list_publications(call, m, collection, &w));
     json_end_array(&w);
     out->is_complete = are_nodes_clean && slice_is(buf_slice(&text), "[]");
     out->ended_s = call_now_s(call);

@@ -1,9 +1,12 @@
 /* The operation that lists the collections. */
 #include "server/service/points/collections.h"
 
+#include "base/order.h"
 #include "server/auth/internal_collection.h"
+#include "server/publication/publication_records.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 
 #define SUGGESTED_MAX 8
 
@@ -31,7 +34,11 @@ static enum shoal_err list(struct call *call, const void *request, void *reply)
     if (map == NULL) {
         return SHOAL_ENOMEM;
     }
-    names->list = arena_array(call->arena, map->collections_len, sizeof(*names->list));
+    size_t attached_len = 0;
+    struct catalog_record *const *attached = catalog_records_list(map, ATTACHMENT_KIND,
+                                                                  &attached_len);
+    names->list = arena_array(call->arena, map->collections_len + attached_len,
+                              sizeof(*names->list));
     if (names->list == NULL) {
         return SHOAL_ENOMEM;
     }
@@ -42,6 +49,15 @@ static enum shoal_err list(struct call *call, const void *request, void *reply)
             caller_covers(call->caller, slice_from_str(name))) {
             names->list[names->len++] = name;
         }
+    }
+    for (size_t i = 0; i < attached_len; i++) {
+        const struct slice name = slice_from_str(attached[i]->name);
+        if (attachment_find(map, name) != NULL && caller_covers(call->caller, name)) {
+            names->list[names->len++] = attached[i]->name;
+        }
+    }
+    if (attached_len > 0) {
+        qsort((void *)names->list, names->len, sizeof(*names->list), order_str);
     }
     return SHOAL_OK;
 }
