@@ -73,6 +73,10 @@ enum shoal_err backend_remote_dial(const char *url, const struct transport_tls *
 enum shoal_err backend_embedded_open(const char *dir, const struct shoal_options *options,
                                      const struct clock *clock, struct backend **out,
                                      struct errbuf *why);
+/* The same for a temporary database that has this publication, and takes no writes. */
+enum shoal_err backend_publication_open(const char *address, const struct shoal_options *options,
+                                        const struct clock *clock, struct backend **out,
+                                        struct errbuf *why);
 /* `url` is the whole address, http:// or https://, with the files of TLS, and is copied.
  * In libshoal this answers SHOAL_EUNSUPPORTED. */
 enum shoal_err backend_http_open(const char *url, struct backend **out, struct errbuf *why);

@@ -14,6 +14,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/metrics.h"
+#include "base/publication_address.h"
 #include "base/rand.h"
 #include "base/scope.h"
 #include "base/temporary_directory.h"
@@ -24,6 +25,7 @@
 #include "server/backup/backups.h"
 #include "server/engine.h"
 #include "server/front/http/rest.h"
+#include "server/publication/publications.h"
 #include "server/service/points/point_blocks.h"
 #include "wire/transport.h"
 
@@ -222,6 +224,7 @@ static enum shoal_err open_engine(struct embedded *e, const char *dir, struct er
         .transport = e->transport,
         .peers = e->peers,
         .module = e->models,
+        .publication_roots = PUBLICATION_ANYWHERE,
         .metrics = e->metrics,
         .clock = e->clock,
         .rand = rand_system(),
@@ -258,12 +261,14 @@ static enum shoal_err open_backups(struct embedded *e, const char *dir, struct e
     return rc == SHOAL_OK || place == NULL ? rc : err_prefix(why, rc, "SHOALD_BACKUP_TO");
 }
 
-static enum shoal_err open_routes(struct embedded *e, struct errbuf *why)
+static enum shoal_err open_routes(struct embedded *e, bool is_for_publication, struct errbuf *why)
 {
     const struct service_config config = {
         .gateway = engine_gateway(e->engine),
         .snapshots = engine_snapshots(e->engine),
         .backups = e->backups,
+        .publications = engine_publications(e->engine),
+        .is_for_publication = is_for_publication,
         .version = SHOAL_VERSION,
         .name = engine_name(e->engine),
         .roles = "gateway,node,catalog",
@@ -280,9 +285,24 @@ static void be_quiet(void)
     log_setup(&config);
 }
 
-enum shoal_err backend_embedded_open(const char *dir, const struct shoal_options *options,
-                                     const struct clock *clock, struct backend **out,
-                                     struct errbuf *why)
+static enum shoal_err attach(struct embedded *e, const char *address, uint32_t timeout_ms,
+                             struct errbuf *why)
+{
+    struct attachment_record record =
+        *(const struct attachment_record *)attachment_record_type.defaults;
+    if (slice_put(record.address, sizeof(record.address), 0, slice_from_str(address)) <
+        strlen(address)) {
+        return err_set(why, SHOAL_EINVAL, "the address is too long");
+    }
+    return publications_attach(engine_publications(e->engine), SLICE_LIT(PUBLICATION_COLLECTION),
+                               &record,
+                               deadline_in(e, timeout_ms > 0 ? timeout_ms : OPEN_TIMEOUT_MS), why);
+}
+
+/* `publication` is an address, or NULL. */
+static enum shoal_err open_backend(const char *dir, const char *publication,
+                                   const struct shoal_options *options, const struct clock *clock,
+                                   struct backend **out, struct errbuf *why)
 {
     static pthread_once_t once = PTHREAD_ONCE_INIT;
     *out = NULL;
@@ -301,8 +321,9 @@ enum shoal_err backend_embedded_open(const char *dir, const struct shoal_options
         dir = temporary_directory_path(e->temporary);
     }
     TRY_PREFIX(open_engine(e, dir, why), why, "file://%s", dir);
-    TRY_PREFIX(open_backups(e, dir, why), why, "file://%s", dir);
-    TRY_PREFIX(open_routes(e, why), why, "file://%s", dir);
+    TRY(publication != NULL ? attach(e, publication, options->timeout_ms, why) : SHOAL_OK);
+    TRY_PREFIX(publication == NULL ? open_backups(e, dir, why) : SHOAL_OK, why, "file://%s", dir);
+    TRY_PREFIX(open_routes(e, publication != NULL, why), why, "file://%s", dir);
     const struct embedded_models_config config = { .dir = dir,
                                                    .options = options,
                                                    .transport = e->transport,
@@ -312,4 +333,18 @@ enum shoal_err backend_embedded_open(const char *dir, const struct shoal_options
     TRY_PREFIX(embedded_models_start(e->models, &config, why), why, "file://%s", dir);
     *out = TAKE(b);
     return SHOAL_OK;
+}
+
+enum shoal_err backend_embedded_open(const char *dir, const struct shoal_options *options,
+                                     const struct clock *clock, struct backend **out,
+                                     struct errbuf *why)
+{
+    return open_backend(dir, NULL, options, clock, out, why);
+}
+
+enum shoal_err backend_publication_open(const char *address, const struct shoal_options *options,
+                                        const struct clock *clock, struct backend **out,
+                                        struct errbuf *why)
+{
+    return open_backend(NULL, address, options, clock, out, why);
 }

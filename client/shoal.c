@@ -7,6 +7,7 @@
 #include "base/json/json_members.h"
 #include "base/mem.h"
 #include "base/percent.h"
+#include "base/publication_address.h"
 #include "base/scope.h"
 #include "client/block.h"
 #include "client/download_wait.h"
@@ -71,10 +72,13 @@ int shoal_open(const char *url, const struct shoal_options *options, struct shoa
     const bool is_http = url != NULL &&
                          (strncmp(url, "http://", 7) == 0 || strncmp(url, "https://", 8) == 0);
     const bool is_temporary = url != NULL && strcmp(url, "temporary://") == 0;
-    const bool is_embedded = is_temporary || (url != NULL && strncmp(url, "file://", 7) == 0);
+    const bool is_publication = slice_begins(slice_from_str(url), PUBLICATION_SCHEME);
+    const bool is_embedded = is_temporary || is_publication ||
+                             (url != NULL && strncmp(url, "file://", 7) == 0);
     if (key != NULL && is_embedded) {
         return handle__finish(err_set(&err, SHOAL_EUNSUPPORTED,
-                                      "a data directory has no API keys, only a server has"),
+                                      "a %s has no API keys, only a server has",
+                                      is_publication ? "publication" : "data directory"),
                               &err, why);
     }
     struct shoal *db = mem_calloc(1, sizeof(*db));
@@ -98,6 +102,9 @@ int shoal_open(const char *url, const struct shoal_options *options, struct shoa
                      "a server has its own models; start it with --provider or --models");
     } else if (strncmp(url, "shoal://", 8) == 0) {
         rc = backend_remote_open(url + 8, db->clock, &db->backend, &err);
+    } else if (is_publication) {
+        rc = backend_publication_open(url + strlen(PUBLICATION_SCHEME), &given, db->clock,
+                                      &db->backend, &err);
     } else if (is_embedded) {
         rc = backend_embedded_open(is_temporary ? NULL : url + 7, &given, db->clock, &db->backend,
                                    &err);

@@ -8,6 +8,8 @@
  *                           (libshoal-embedded, the same header); one process at a time
  *     temporary://          the same over a new, empty directory in $TMPDIR, which is removed with
  *                           its last handle; nothing in it is synced
+ *     publication:ADDRESS   the same with a publication as its read-only collection "documents";
+ *                           the address is /DIR, s3://BUCKET/PREFIX or a URL (docs/publish.md)
  *
  *     struct shoal *db = NULL;
  *     char why[SHOAL_WHY_MAX];

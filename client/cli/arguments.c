@@ -75,11 +75,11 @@ int arguments_refuse_order(const struct cli *cli, const struct cli_command *comm
     return CLI_FAILED;
 }
 
-/* The last word is the text, the document or the file of questions, whatever it looks like. */
+/* The last word is the text, the file of questions or the address, whatever it looks like. */
 static size_t count_paths(const struct cli *cli, const struct cli_command *command)
 {
     const bool needs_last = (command->takes_text && !config_is_set(cli->options, "vector")) ||
-                            strcmp(command->name, "eval") == 0;
+                            IS_ONE_OF(command->name, "eval", "publish");
     size_t len = 1;
     while (len + needs_last < cli->words_len && is_further_path(cli->words[len])) {
         len++;

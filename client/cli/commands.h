@@ -18,6 +18,7 @@
     WHOLE(outline) WHOLE(read) WHOLE(tables) WHOLE(sql) WHOLE(folders) WHOLE(forget)          \
     WHOLE(ingest) WHOLE(mirror) WHOLE(documents) WHOLE(eval) WHOLE(examples)                  \
     BOTH(collection) BOTH(export) BOTH(import) BOTH(snapshot) WHOLE(model)                    \
+    BOTH(publish) BOTH(publication)                                                           \
     BOTH(status) BOTH(cluster) BOTH(limits) BOTH(tenant) BOTH(key)                            \
     WHOLE(embedder) WHOLE(provider) BOTH(erase) WHOLE(source) WHOLE(config)
 /* clang-format on */
@@ -37,6 +38,8 @@ struct cli_module {
     void (*print_first_screen)(FILE *to);
     /* The others may be NULL. This one runs before each command, and gives an exit code. */
     int (*prepare)(const struct cli *cli);
+    /* Runs before a command reads a publication, with models of its own; gives an exit code. */
+    int (*prepare_models)(void);
     /* Returns whether the command needs no server of --url. */
     bool (*is_local)(const struct cli *cli);
     /* Runs a command on the folder of these paths, and gives its exit code. */

@@ -1,5 +1,8 @@
 /* The `shoal` program: options, then one command. */
+#include "base/mem.h"
+#include "base/publication_address.h"
 #include "base/typo.h"
+#include "client/cli/admin/publication.h"
 #include "client/cli/arguments.h"
 #include "client/cli/commands.h"
 #include "client/cli/core/options.h"
@@ -135,10 +138,46 @@ static void hint_at_folder(const char *name)
     }
 }
 
-/* Runs a command on a folder, or on a collection. */
+/* The command runs as on the only collection of a server, which lives in this process. */
+static int run_on_publication(const struct cli *cli, const struct cli_command *command)
+{
+    const struct shoal_options settings = { .timeout_ms = cli->timeout_ms };
+    SCOPED(mem_free) const char **words = mem_array(cli->words_len, sizeof(*words));
+    char url[sizeof(PUBLICATION_SCHEME) + CLI_PATH_MAX] = PUBLICATION_SCHEME;
+    char why[SHOAL_WHY_MAX];
+    struct cli own = *cli;
+    if (words == NULL) {
+        return cli_fail(err_text(SHOAL_ENOMEM));
+    }
+    if (IS_ONE_OF(command->name, "publish", "ui")) {
+        return cli_fail("a publication can only be read; for the console, attach it to a server");
+    }
+    CLI_TRY(publication_address(cli->words[0], url + strlen(url)));
+    CLI_TRY(cli_module.prepare_models != NULL ? cli_module.prepare_models() : CLI_OK);
+    if (open_handle(&own, url, &settings, why) != SHOAL_E_OK) {
+        (void)cli_fail(why);
+        if (slice_begins(slice_from_str(cli->words[0]), "http")) {
+            cli_note("for a server of Shoal, give its address to --url, and name a collection");
+        }
+        return CLI_FAILED;
+    }
+    memcpy((void *)words, cli->words, cli->words_len * sizeof(*words));
+    words[0] = PUBLICATION_COLLECTION;
+    own.words = words;
+    shoal_read_latest(own.db, own.latest);
+    const int code = arguments_run(&own, command, false);
+    (void)fflush(stdout);
+    shoal_close(own.db);
+    return code;
+}
+
+/* Runs a command on a publication, a folder or a collection. */
 static int run_on_source(struct cli *cli, const struct cli_command *command)
 {
     const bool may_be_folder = command->takes_folder && cli->words_len > 0;
+    if (may_be_folder && publication_is_named(cli->words[0])) {
+        return run_on_publication(cli, command);
+    }
     if (may_be_folder && folder_is_path(cli->words[0])) {
         return cli_module.run_on_paths != NULL ? arguments_run(cli, command, true)
                                                : cli_lack("folders");

@@ -26,6 +26,7 @@ static const char summary[] =
     "  chat FOLDER               holds a conversation\n"
     "  ui FOLDER                 opens the console in a browser\n"
     "  mcp FOLDER                serves an assistant\n"
+    "  publish FOLDER ADDRESS    lets others ask it, with a URL in FOLDER's place\n"
     "\n"
     "Inspect documents:\n"
     "  documents FOLDER          lists them\n"
@@ -89,6 +90,12 @@ static int prepare(const struct cli *cli)
     return export_settings(cli);
 }
 
+static int prepare_models(void)
+{
+    struct errbuf why = { 0 };
+    return cli_report(settings_file_export("", &why), &why);
+}
+
 static bool is_local(const struct cli *cli)
 {
     return (cli->command == &cli_model_command && !cli_model_asks_server(cli)) ||
@@ -101,6 +108,7 @@ const struct cli_module cli_module = {
     .summary = summary,
     .print_first_screen = print_first_screen,
     .prepare = prepare,
+    .prepare_models = prepare_models,
     .is_local = is_local,
     .run_on_paths = cli_run_on_paths,
 };

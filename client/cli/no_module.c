@@ -2,6 +2,7 @@
  * can say what it lacks. */
 #include "client/cli/admin/erasure.h"
 #include "client/cli/admin/nearest.h"
+#include "client/cli/admin/publication.h"
 #include "client/cli/commands.h"
 #include "client/cli/help.h"
 
@@ -47,6 +48,22 @@ const struct cli_command cli_erase_command = {
         { ERASURE_POINTS_FORM }, { ERASURE_AGAIN_FORM }, { ERASURE_FORM }, { 0 } } },
     .timeout_ms = ERASURE_TIMEOUT_MS,
     .name_at = 1,
+};
+
+static int run_publish(struct cli *cli)
+{
+    char address[CLI_PATH_MAX];
+    CLI_TRY(publication_address(cli->words[1], address));
+    return publication_publish(cli, address);
+}
+
+const struct cli_command cli_publish_command = {
+    .name = "publish",
+    .forms = { (const struct cli_form[]){ { PUBLISH_FORM, .run = run_publish }, { 0 } } },
+    .usage = "publish NAME ADDRESS",
+    .timeout_ms = PUBLISH_TIMEOUT_MS,
+    .name_at = 1,
+    .takes_folder = true,
 };
 
 #define ABSENT(word) &(const struct cli_command){ .name = #word, .lacks = "the command " #word },

@@ -22,7 +22,7 @@ HOST = re.compile(
 def url_of(where: str | os.PathLike[str]) -> str:
     """Refuses a mistyped address, which would else become a new, empty folder."""
     name = os.fspath(where)
-    if "://" in name:
+    if "://" in name or name.startswith("publication:/"):
         return name
     if not name.strip():
         raise InvalidRequest("a directory or the address of a server is needed, not an empty text")

@@ -6,6 +6,7 @@ from collections.abc import Sequence
 
 from ._address import warn_among_files
 from ._connection import Connection
+from ._publication import PUBLICATION, PublicationConnection, resolve
 from ._shared import SharedConnection
 from ._temporary import TEMPORARY, TemporaryConnection
 from .errors import InvalidRequest
@@ -22,6 +23,11 @@ def connect(
 ) -> Connection:
     if providers is not None and not isinstance(providers, str):
         providers = " ".join(providers)
+    url = resolve(url, timeout, api_key)
+    if url.startswith(PUBLICATION):  # Any number of processes may read it, so `shared` holds.
+        return PublicationConnection(
+            url, timeout, api_key, providers=providers, model=model, local_models=local_models
+        )
     if shared:
         if url == TEMPORARY:
             raise InvalidRequest("a temporary database cannot be shared; give a directory")

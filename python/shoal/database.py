@@ -8,7 +8,7 @@ from ctypes import c_void_p
 from typing import Any, Self
 from urllib.parse import quote
 
-from . import _embedding
+from . import _embedding, _publication
 from ._acting import ActingConnection
 from ._address import url_of
 from ._answers import _explained
@@ -87,6 +87,20 @@ class Collection(
     def info(self) -> dict[str, Any]:
         """Settings and state, as the HTTP API gives them."""
         return dict(self._call("GET", ""))
+
+    def publish(
+        self, address: str | os.PathLike[str], *, force: bool = False, grace: float | None = None
+    ) -> dict[str, Any]:
+        """Writes the collection to a directory or to ``s3://BUCKET/PREFIX``, and later only what
+        has changed. :func:`open` reads it from there, or from a web server that has the directory.
+
+        Whoever can read the place reads all of it, so a collection with readers, tenants or zones
+        is refused. A server writes to its own machine, within its ``--publication-roots``.
+
+        :param force: also publishes one that is ``local_only``, or not yet embedded or complete.
+        :param grace: the seconds for which replaced objects stay; by default an hour.
+        """
+        return dict(self._call("POST", "/publish", _publication.request_of(address, force, grace)))
 
 
 class Database(Collection, Rollouts, TenantErasure):
@@ -258,6 +272,7 @@ def open(
     :param where: a directory (``"./data"``), which is made if it is not there and which no other
         process uses; or a server: ``"http://HOST:PORT"``, or ``"shoal://HOST:PORT"`` of its
         ``--nng`` address, which is faster. A process may open its directory any number of times.
+        Or a publication, which can only be read: its directory, ``"s3://BUCKET/PREFIX"`` or URL.
         Without it the database is temporary: it is new, and is deleted when it is closed.
     :param embedder: what makes the vectors of documents and queries: a function from a list of
         texts to vectors, an :class:`Embedder`, LangChain's ``Embeddings``, or the name of a model.

@@ -13,9 +13,9 @@ import subprocess
 import threading
 import weakref
 from collections.abc import Sequence
-from typing import Self
+from typing import Any, Self
 
-from . import _download, _library
+from . import _download, _library, _publication
 from ._connection import Connection
 from .database import Collection
 from .errors import InvalidRequest, NotFound, Unavailable
@@ -105,6 +105,31 @@ class Folder(Collection):
                 super().__init__(connection, address["collection"])
                 self._address = address
             return self._connection
+
+    def publish(
+        self, address: str | os.PathLike[str], *, force: bool = False, grace: float | None = None
+    ) -> dict[str, Any]:
+        """Waits until all files are embedded, and publishes them as ``shoal publish`` does."""
+        request = _publication.request_of(address, force, grace)
+        options = [word for word in self._arguments if word.startswith("--")]
+        options += ["--force"] if force else []
+        options += [] if grace is None else [f"--grace={request['grace_s']}s"]
+        paths = [word for word in self._arguments if not word.startswith("--")]
+        done = subprocess.run(
+            [_library.PROGRAMS / "shoal", "publish", *paths, request["address"], "--json"]
+            + [option for option in options if not option.startswith("--model=")],
+            capture_output=True,
+            encoding="utf-8",
+            errors="replace",
+            check=False,
+        )
+        notes = [note.removeprefix("shoal: ") for note in done.stderr.splitlines()]
+        if done.returncode != 0:
+            refusal = InvalidRequest if done.returncode == USAGE else Unavailable
+            raise refusal(notes[-1] if notes else "the command `shoal` has ended")
+        for note in notes:
+            _download.say(note)
+        return dict(json.loads(done.stdout))
 
     def close(self) -> None:
         """The index stays, and its process ends when it is idle."""

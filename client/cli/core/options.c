@@ -75,9 +75,11 @@ const struct config_option cli_options[] = {
       .help = "cluster plan, cluster rebalance, cluster move, cluster split, cluster drain, "
               "cluster remove, cluster recover, cluster cancel, import, model shrink, model adapt: "
               "shows what would happen, and changes nothing." },
-    { FLAG("force"), .help = "embedder switch, embedder rollback, import: continues even if points "
-                             "lack their vector; for import, even if the collection differs from "
-                             "the export, or documents lack passages." },
+    { FLAG("force"),
+      .help = "embedder switch, embedder rollback, import: continues even if points "
+              "lack their vector; for import, even if the collection differs from "
+              "the export, or documents lack passages. publish: also publishes what is "
+              "local_only, or not yet embedded or complete." },
     { OPTION("points", CONFIG_STRING, "LIST", NULL),
       .help = "erase: the ids of points, with commas between them." },
     { FLAG("yes"), .help = "cluster recover: does not ask for confirmation." },
@@ -213,7 +215,11 @@ const struct config_option cli_options[] = {
       .help = "ingest: the id of a document that comes from standard input (\"-\"). source add: "
               "the source's name." },
     { OPTION("every", CONFIG_DURATION_MS, "TIME", NULL), .min = 1000,
-      .help = "source add: the time between two listings; for a remote 5m unless given." },
+      .help = "source add: the time between two listings; for a remote 5m unless given. "
+              "publication attach: the time between two looks for a new one; 5s by default." },
+    { OPTION("max-age", CONFIG_DURATION_MS, "TIME", NULL), .min = 2000,
+      .help = "publication attach: reads are refused when no look has succeeded for so long; 10m "
+              "by default." },
     { OPTION("datatype", CONFIG_STRING, "NAME", "float32"),
       .help = "collection create --dim, import: how vectors are stored: float32, float16 (half the "
               "space) or uint8 (a quarter, for integers from 0 to 255)." },
@@ -254,7 +260,7 @@ const struct config_option cli_options[] = {
       .help = "key create: the key's lifetime, such as 90d. By default it never expires." },
     { OPTION("grace", CONFIG_DURATION_MS, "TIME", NULL),
       .help = "key rotate: how long the old key stays valid; 7d by default, and 0s revokes it at "
-              "once." },
+              "once. publish: how long replaced objects stay; 1h by default." },
     { OPTION("bits", CONFIG_STRING, "N", NULL),
       .help = "model shrink: quantizes the weights to 8, 5 or 4 bits." },
     { OPTION("prune", CONFIG_U64, "N", NULL), .min = 1, .max = 128,

@@ -30,6 +30,7 @@ struct folder {
     struct mutex mutex; /* guards all below */
     struct arena arena;
     struct folder_joiner joiner;
+    bool wants_own_index;
     struct folder_server servers[FOLDER_SERVERS_MAX];
     struct folder_server *server; /* the one of them that was joined last */
     struct folder_index *index;
@@ -201,6 +202,11 @@ void folder_serve_assistant(struct folder *f)
     f->joiner.is_assistant = true;
 }
 
+void folder_want_own_index(struct folder *f)
+{
+    f->wants_own_index = true;
+}
+
 static void close_handles(struct folder_session *s)
 {
     shoal_close(s->db);
@@ -246,6 +252,9 @@ static enum shoal_err choose_index(struct folder *f, struct errbuf *why)
     TRY(folder_indexes_read(&all, why));
     TRY(earlier_indexes_convert(&all, why));
     TRY(folder_indexes_choose(&all, &f->index, why));
+    if (f->wants_own_index) { /* A new one takes the vectors of the other. */
+        TRY(folder_indexes_find_or_add(&all, &f->named, &f->index, why));
+    }
     f->index_fd = open(f->index->dir, O_RDONLY | O_CLOEXEC);
     return f->index_fd >= 0 && flock(f->index_fd, LOCK_SH) == 0
                ? SHOAL_OK

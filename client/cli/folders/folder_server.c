@@ -233,6 +233,7 @@ static int spawn(struct folder_server *s, struct folder_launch *l, const char *k
                            "--nng=tcp://127.0.0.1:0",
                            "--advertise=off",
                            "--source-roots=/",
+                           "--publication-roots=any",
                            s->is_bare ? "--exit-after=1ms" : NULL,
                            NULL };
     char **envp = folder_settings_environment(l->settings,

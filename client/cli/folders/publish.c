@@ -1,0 +1,58 @@
+/* shoal publish, of a folder or a collection. */
+#include "client/cli/admin/publication.h"
+#include "client/cli/folders/refresh.h"
+
+/* From then on, commands would take the folder for the publication. */
+static int check_address(const struct cli *cli, const char *address)
+{
+    const struct folder_files *named = folder_named(cli->folder);
+    char path[DISK_PATH_MAX];
+    struct errbuf why = { 0 };
+    if (address[0] != '/') {
+        return CLI_OK;
+    }
+    CLI_TRY(cli_report(folder_resolve(address, path, &why), &why));
+    for (size_t i = 0; i < named->len; i++) {
+        if (strcmp(named->paths[i], path) == 0) {
+            return cli_fail("a folder cannot be its own publication; name another directory");
+        }
+    }
+    return CLI_OK;
+}
+
+/* A publication has all of an index, so the folder gets one without other files. The session's
+ * handle may then do everything. */
+static int publish(struct cli *cli)
+{
+    const struct folder_wait wait = { .needs_all = !config_bool(cli->options, "force") };
+    char address[CLI_PATH_MAX];
+    CLI_TRY(publication_address(cli->words[1], address));
+    if (cli->folder == NULL) {
+        return publication_publish(cli, address);
+    }
+    CLI_TRY(check_address(cli, address));
+    folder_want_own_index(cli->folder);
+    CLI_TRY(cli_refresh(cli, &wait));
+    CLI_TRY(publication_publish(cli, address));
+    if (!cli_wants_json(cli)) {
+        cli_notef("its readers get the files themselves, and their paths, such as %s",
+                  folder_named(cli->folder)->paths[0]);
+    }
+    return CLI_OK;
+}
+
+static const struct cli_form forms[] = {
+    { "publish FOLDER ADDRESS", "embeds a folder, and writes its index to a directory or a bucket",
+      .run = publish },
+    { PUBLISH_FORM, .run = publish },
+    { 0 },
+};
+
+const struct cli_command cli_publish_command = {
+    .name = "publish",
+    .forms = { forms },
+    .usage = "publish NAME ADDRESS, or shoal publish FOLDER ADDRESS",
+    .timeout_ms = PUBLISH_TIMEOUT_MS,
+    .name_at = 1,
+    .takes_folder = true,
+};

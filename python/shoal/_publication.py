@@ -1,0 +1,65 @@
+"""Publications: tells their addresses from those of databases, and writes them."""
+
+from __future__ import annotations
+
+import os
+from typing import Any
+
+from ._connection import FILE, Connection
+from .errors import InvalidRequest
+
+#: Before an address, it tells libshoal that this is a publication's.
+PUBLICATION = "publication:"
+HEAD = "shoal.head"
+#: A head begins so in every version.
+MAGIC = b"SHOALPB"
+PROBE_S = 5.0
+
+
+def _serves_head(url: str, timeout: float) -> bool:
+    """Asks for the first bytes. A server of Shoal has none, and its first call tells of a failure."""
+    import http.client  # These take longer to import than most programs of Shoal to start.
+    import urllib.request
+
+    opener = urllib.request.OpenerDirector()  # It follows no redirect, and raises no status.
+    opener.add_handler(urllib.request.ProxyHandler())
+    opener.add_handler(
+        urllib.request.HTTPSHandler() if url.startswith("https") else urllib.request.HTTPHandler()
+    )
+    try:
+        request = urllib.request.Request(
+            f"{url.rstrip('/')}/{HEAD}", headers={"Range": f"bytes=0-{len(MAGIC) - 1}"}
+        )
+        with opener.open(request, timeout=min(timeout, PROBE_S) or PROBE_S) as reply:
+            return bool(reply.read(len(MAGIC)) == MAGIC)
+    except OSError, ValueError, http.client.HTTPException:
+        return False
+
+
+def resolve(url: str, timeout: float, api_key: str | None) -> str:
+    """Returns the address for libshoal. A key, or files of TLS, are only for a server."""
+    if url.startswith(("http://", "https://")):
+        is_publication = api_key is None and "?" not in url and _serves_head(url, timeout)
+    elif url.startswith(FILE):
+        path = url.removeprefix(FILE)
+        has = [os.path.exists(os.path.join(path, name)) for name in (HEAD, "log.mdb")]
+        is_publication = has == [True, False]
+    else:
+        is_publication = url.startswith("s3://")
+    return PUBLICATION + url if is_publication else url
+
+
+class PublicationConnection(Connection):
+    def _reconnect(self) -> None:
+        raise InvalidRequest("a publication is read by the process that has opened it; open it here")
+
+
+def request_of(
+    address: str | os.PathLike[str], force: bool, grace: float | None
+) -> dict[str, Any]:
+    """The body of the request that publishes a collection."""
+    name = os.fspath(address)
+    if not name:
+        raise InvalidRequest("a directory or s3://BUCKET/PREFIX is needed, not an empty text")
+    whole = name if "://" in name else os.path.abspath(os.path.expanduser(name))
+    return {"address": whole, "force": force} | ({} if grace is None else {"grace_s": int(grace)})
