@@ -17,7 +17,7 @@ PROBE_S = 5.0
 
 
 def _serves_head(url: str, timeout: float) -> bool:
-    """Asks for the first bytes. A server of Shoal has none, and its first call tells of a failure."""
+    """Asks for the first bytes. If nobody answers, the first call to the server tells why."""
     import http.client  # These take longer to import than most programs of Shoal to start.
     import urllib.request
 
@@ -51,7 +51,7 @@ def resolve(url: str, timeout: float, api_key: str | None) -> str:
 
 class PublicationConnection(Connection):
     def _reconnect(self) -> None:
-        raise InvalidRequest("a publication is read by the process that has opened it; open it here")
+        raise InvalidRequest("another process has opened the publication; open it again here")
 
 
 def request_of(

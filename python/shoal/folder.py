@@ -111,13 +111,13 @@ class Folder(Collection):
     ) -> dict[str, Any]:
         """Waits until all files are embedded, and publishes them as ``shoal publish`` does."""
         request = _publication.request_of(address, force, grace)
-        options = [word for word in self._arguments if word.startswith("--")]
+        words = [word for word in self._arguments if not word.startswith("--model=")]
+        options = ["--json", *(word for word in words if word.startswith("--"))]
         options += ["--force"] if force else []
         options += [] if grace is None else [f"--grace={request['grace_s']}s"]
-        paths = [word for word in self._arguments if not word.startswith("--")]
+        paths = [word for word in words if not word.startswith("--")]
         done = subprocess.run(
-            [_library.PROGRAMS / "shoal", "publish", *paths, request["address"], "--json"]
-            + [option for option in options if not option.startswith("--model=")],
+            [_library.PROGRAMS / "shoal", "publish", *paths, request["address"], *options],
             capture_output=True,
             encoding="utf-8",
             errors="replace",

@@ -160,12 +160,16 @@ static enum shoal_err refuse_rival(const struct publication_place *p, struct err
 }
 
 /* A web server of another user is to read the files, so the umask decides who may. */
-static enum shoal_err lock_directory(struct publication_place *p, struct errbuf *why)
+static enum shoal_err lock_directory(struct publication_place *p, bool only_removes,
+                                     struct errbuf *why)
 {
     const struct disk *disk = disk_shared();
     char objects[DISK_PATH_MAX];
     TRY(disk_join(objects, sizeof(objects), p->address, PUBLICATION_OBJECTS));
-    TRY(disk->make_dir(disk->arg, objects, why));
+    if (only_removes && access(p->address, F_OK) != 0 && errno == ENOENT) {
+        return SHOAL_OK;
+    }
+    TRY(only_removes ? SHOAL_OK : disk->make_dir(disk->arg, objects, why));
     p->lock_fd = open(p->address, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (p->lock_fd >= 0 && flock(p->lock_fd, LOCK_EX | LOCK_NB) == 0) {
         return SHOAL_OK;
@@ -197,7 +201,7 @@ enum shoal_err publication_place_open(const struct publication_access *access,
         TRY(range_source_http_with(&web, &p->ranges, why));
     } else {
         TRY(range_source_directory(p->address, &p->ranges));
-        TRY(order->writes ? lock_directory(p, why) : SHOAL_OK);
+        TRY(order->writes ? lock_directory(p, order->only_removes, why) : SHOAL_OK);
     }
     *out = TAKE(p);
     return SHOAL_OK;
@@ -288,14 +292,23 @@ enum shoal_err publication_place_look(struct publication_place *p, const char *n
     return SHOAL_OK;
 }
 
+static enum shoal_err remove_file(const char *path, struct errbuf *why)
+{
+    return unlink(path) == 0 || errno == ENOENT ? SHOAL_OK
+                                                : err_errno(why, errno, "cannot remove %s", path);
+}
+
+/* A publisher that was killed may have left the file that disk_shared writes aside. */
 enum shoal_err publication_place_remove(struct publication_place *p, const char *name,
                                         struct errbuf *why)
 {
     char path[DISK_PATH_MAX];
+    char aside[DISK_PATH_MAX + sizeof(".tmp")];
     if (p->bucket != NULL) {
         return p->bucket->ops->remove(p->bucket, name, why);
     }
     TRY(disk_join(path, sizeof(path), p->address, name));
-    return unlink(path) == 0 || errno == ENOENT ? SHOAL_OK
-                                                : err_errno(why, errno, "cannot remove %s", path);
+    (void)snprintf(aside, sizeof(aside), "%s.tmp", path);
+    TRY(remove_file(aside, why));
+    return remove_file(path, why);
 }

@@ -29,7 +29,8 @@ SHOAL_MUST_CHECK enum shoal_err publication_roots_check(const char *roots, struc
 
 struct place_order {
     struct slice address;
-    bool writes; /* A directory is made, and is locked against other publishers. */
+    bool writes;       /* A directory is made, and is locked against other publishers. */
+    bool only_removes; /* It is not made. */
     /* NAME=VALUE, in the place of the process's AWS_ variables. It needs PUBLICATION_ANYWHERE. */
     const char *const *environment;
     size_t environment_len;

@@ -209,7 +209,10 @@ enum shoal_err publisher_withdraw(const struct publication_access *access,
 {
     SCOPED(publication_ledger_release)
     struct publication_ledger ledger = { .access = access, .place = place };
+    struct stored_object found;
     *removed = 0;
+    const enum shoal_err rc = publication_place_look(place, PUBLICATION_LEDGER, &found, why);
+    TRY(rc == SHOAL_ENOTFOUND ? publication_place_look(place, PUBLICATION_HEAD, &found, why) : rc);
     TRY(publication_ledger_claim(&ledger, why));
     TRY(publication_place_remove(place, PUBLICATION_HEAD, why));
     for (size_t i = 0; i < ledger.len; i++) {

@@ -39,7 +39,8 @@ struct publish_report {
 /* SHOAL_ECONFLICT: another publisher is at work. The errors of snapshots_seal and of the place. */
 SHOAL_MUST_CHECK enum shoal_err publisher_run(const struct publish_order *order,
                                               struct publish_report *out, struct errbuf *why);
-/* Removes the head, and then all objects. *removed counts those. It may be repeated. */
+/* Removes the head, and then all objects. *removed counts those. It may be repeated after a
+ * failure. SHOAL_ENOTFOUND: nothing is there. */
 SHOAL_MUST_CHECK enum shoal_err publisher_withdraw(const struct publication_access *access,
                                                    struct publication_place *place,
                                                    uint64_t *removed, struct errbuf *why);

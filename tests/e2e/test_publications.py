@@ -147,6 +147,10 @@ def test_deleted_text_goes_with_the_replaced_objects_and_receipts_list_them(site
     assert not site.has("erased", "text-4-of") and site.has("erased", "text-5-of")
 
     site.attach("erased")
+    mistyped = {"address": f"{site.root}/erazed"}
+    refused(site.writer.call("POST", "/v1/publications/withdraw", mistyped), 404, "no publication")
+    assert not (site.root / "erazed").exists()
+    next((site.root / "erased/objects").iterdir()).with_suffix(".tmp").write_text("half written")
     (site.root / "erased/index.html").write_text("not Shoal's")
     site.writer.ok("POST", "/v1/publications/withdraw", {"address": f"{site.root}/erased/"})
     assert [p.name for p in (site.root / "erased").rglob("*") if p.is_file()] == ["index.html"]

@@ -283,10 +283,11 @@ static enum shoal_err begin(struct call *call, const char *what)
 }
 
 static enum shoal_err open_place(struct call *call, const struct publish_request *r,
-                                 struct publication_place **out)
+                                 bool only_removes, struct publication_place **out)
 {
     const struct place_order order = { .address = r->address,
                                        .writes = true,
+                                       .only_removes = only_removes,
                                        .environment = r->environment,
                                        .environment_len = r->environment_len };
     return publication_place_open(publications_access(call->service->config.publications), &order,
@@ -304,7 +305,7 @@ static enum shoal_err publish(struct call *call, const void *request, void *repl
     TRY(check_settings(&p, &call->why));
     TRY(erasure_delete_expired(call, p.name));
     TRY(check_points(&p, &call->why));
-    TRY(open_place(call, p.request, &place));
+    TRY(open_place(call, p.request, false, &place));
     p.address = place->address;
     const struct publish_order order = { .access = publications_access(config->publications),
                                          .place = place,
@@ -327,7 +328,7 @@ const struct handler publish_collection_handler = {
     .example = "{\"address\": \"/srv/www/books\"}",
 };
 
-static enum shoal_err forget(struct call *call, const char *address)
+static enum shoal_err forget(struct call *call, const char *address, bool *was_known)
 {
     const struct catalog_map *m = call_map(call);
     size_t len = 0;
@@ -337,6 +338,7 @@ static enum shoal_err forget(struct call *call, const char *address)
         struct published_record r;
         TRY(publication_record_read(&published_record_type, records[i]->value, &r, &call->why));
         if (strcmp(r.address, address) == 0) {
+            *was_known = true;
             TRY(record_delete(call_directory(call), PUBLISHED_KIND,
                               slice_from_str(records[i]->name), records[i]->revision,
                               call->ctx.deadline_ns, &call->why));
@@ -350,10 +352,17 @@ static enum shoal_err withdraw(struct call *call, const void *request, void *rep
     struct publish_report *report = reply;
     SCOPED(publication_place_free) struct publication_place *place = NULL;
     TRY(begin(call, "withdrawing a publication"));
-    TRY(open_place(call, request, &place));
-    TRY(publisher_withdraw(publications_access(call->service->config.publications), place,
-                           &report->removed_objects, &call->why));
-    return forget(call, place->address);
+    TRY(open_place(call, request, true, &place));
+    const enum shoal_err rc = publisher_withdraw(
+        publications_access(call->service->config.publications), place, &report->removed_objects,
+        &call->why);
+    bool was_known = rc == SHOAL_OK;
+    TRY(rc == SHOAL_ENOTFOUND ? SHOAL_OK : rc); /* Its files may have been deleted by hand. */
+    err_clear(&call->why);
+    TRY(forget(call, place->address, &was_known));
+    return was_known ? SHOAL_OK
+                     : err_set(&call->why, SHOAL_ENOTFOUND, "there is no publication at %s",
+                               place->address);
 }
 
 const struct handler withdraw_publication_handler = {
