@@ -58,6 +58,7 @@ void help_print_summary(FILE *to)
 {
     fprintf(to, "Usage: shoal [OPTIONS] COMMAND\n\n%s", cli_module.summary);
     fputs("  import, export, snapshot  import and export points, and make backups\n"
+          "  publish, publication      share a folder or a collection as static files\n"
           "  tenant, key, limits       manage access\n"
           "\n"
           "Options:\n"

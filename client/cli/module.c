@@ -26,7 +26,6 @@ static const char summary[] =
     "  chat FOLDER               holds a conversation\n"
     "  ui FOLDER                 opens the console in a browser\n"
     "  mcp FOLDER                serves an assistant\n"
-    "  publish FOLDER ADDRESS    lets others ask it, with a URL in FOLDER's place\n"
     "\n"
     "Inspect documents:\n"
     "  documents FOLDER          lists them\n"

@@ -215,6 +215,7 @@ class AsyncCollection:
     count = _awaited(Collection.count)
     create_index = _awaited(Collection.create_index)
     info = _awaited(Collection.info)
+    publish = _awaited(Collection.publish)
     change_embedder = _awaited(Collection.change_embedder)
     embedder_status = _awaited(Collection.embedder_status)
     set_readers = _awaited(Collection.set_readers)

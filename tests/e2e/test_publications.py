@@ -204,7 +204,7 @@ def test_what_is_not_for_everybody_is_refused_before_anything_is_written(site: S
     site.put("closed", range(1), _readers=["group:hr"])
     site.fill("zoned", zones=["eu"])
     site.fill("local", local_only=True)
-    site.writer.ok("PUT", "/v1/collections/staged", {"embedder": False})
+    site.writer.ok("PUT", "/v1/collections/staged", {"embedder": "none"})
     site.writer.ok("PUT", "/v1/collections/staged/documents",
                    {"documents": [{"id": "long", "part": 0, "text": "Only its beginning."}]})
     for name, text in [("owned", "points of tenants"), ("indexed", "points of tenants"),
@@ -215,6 +215,20 @@ def test_what_is_not_for_everybody_is_refused_before_anything_is_written(site: S
         refused(site.try_publish(name), status, text)
         assert not (site.root / name).exists()
         assert text in site.try_publish(name, force=True)[1]["warning"]
+
+
+def test_nodes_seal_for_a_gateway_and_every_gateway_serves_it(site: Site,
+                                                              tmp_path: pathlib.Path) -> None:
+    roots = [f"--publication-roots={site.root}"]
+    body = {"address": str(site.root / "apart")}
+    site.fill("apart", shard_number=2)
+    with (Shoald(tmp_path / "g", roles="gateway", join=site.writer.nng, args=roots) as gateway,
+          Shoald(tmp_path / "h", roles="gateway", join=site.writer.nng) as without_roots):
+        assert gateway.ok("POST", "/v1/collections/apart/publish", body)["points"] == 60
+        gateway.ok("PUT", "/v1/publications/copy", body)
+        count = ("POST", "/collections/copy/points/count", {})
+        until(lambda: site.writer.call(*count)[1].get("result") == {"count": 60})
+        until(lambda: without_roots.call(*count)[0] == 403)
 
 
 def test_a_tenant_that_comes_during_a_publish_has_it_taken_back(site: Site) -> None:

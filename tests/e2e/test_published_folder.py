@@ -61,6 +61,14 @@ def test_python_publishes_a_folder(tmp_path: pathlib.Path) -> None:
                        timeout=scaled(120))
 
 
+def test_passages_without_vectors_are_found_by_their_words(tmp_path: pathlib.Path) -> None:
+    with user_at(tmp_path / "home", SHOALD_MODELS="off") as user:
+        write_notes(user)
+        assert "2 passages have no vectors" in user.piped("publish", "./notes", "./site",
+                                                          "--force").notes
+        assert "rye bread" in user.piped("search", "./site", "rye").raw
+
+
 def test_a_publication_makes_its_reader_fetch_no_model(tmp_path: pathlib.Path) -> None:
     site = tmp_path / "site"
     with Shoald(tmp_path / "data", args=[f"--publication-roots={site}"]) as server:

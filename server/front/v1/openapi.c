@@ -45,6 +45,7 @@ static const struct openapi_tag {
     { "Limits", "Rate limit usage, and the limiter for other programs." },
     { "Backups", "Backups in the backup store." },
     { "Snapshots", "Snapshot files." },
+    { "Publications", "Read-only copies of collections in a directory or a bucket." },
     { "Cluster", "Nodes, shards and shard keys." },
     { "Shard snapshots", "Snapshot files of a collection that has one shard." },
     { "Maintenance", "Segment maintenance and integrity checks." },

@@ -59,6 +59,7 @@ static const struct {
     { "file_batches", { "batch", &name_type, "The batch's id.", NULL } },
     { "responses", { "response", &name_type, "The response's id.", NULL } },
     { "sources", { "name", &name_type, "The source's name.", NULL } },
+    { "publications", { "name", &name_type, "The name under which it is attached.", NULL } },
     { "pages", { "page", &from_1_type, "The page's number.", "1" } },
     { "models", { "model", &name_type, "The name of a model or a collection.", NULL } },
     { "dashboard", { "name", &name_type, "The file's name.", NULL } },
