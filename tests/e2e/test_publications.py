@@ -16,6 +16,7 @@ from typing import Any
 import pytest
 from s3 import Bucket
 from shoald import Shoald, until
+from test_embedder_change import Embedders, hold_once
 from web_directory import WebDirectory
 
 KEY = "operator-key-of-the-test"
@@ -215,6 +216,21 @@ def test_what_is_not_for_everybody_is_refused_before_anything_is_written(site: S
         refused(site.try_publish(name), status, text)
         assert not (site.root / name).exists()
         assert text in site.try_publish(name, force=True)[1]["warning"]
+
+
+def test_a_backlog_is_waited_for(site: Site, tmp_path: pathlib.Path) -> None:
+    path, body = "/v1/collections/slow", {"address": str(site.root / "slow")}
+    with Embedders() as provider, Shoald(
+            tmp_path / "a", args=["--provider", provider.url, "--publication-roots=any"]) as server:
+        server.ok("PUT", path, {"embedder": "old-embed"})
+        has_come, may_go = hold_once(provider, "old-embed", "Rye")
+        server.ok("PUT", f"{path}/documents",
+                  {"documents": [{"id": "a", "text": "Rye bread."}], "defer": True})
+        until(has_come.is_set)
+        refused(server.call("POST", f"{path}/publish", body), 409, "1 passages still wait")
+        may_go.set()
+        until(lambda: server.call("POST", f"{path}/publish", body)[0] == 200)
+    assert not site.has("slow", "backlog_key") and not site.has("slow", provider.url)
 
 
 def test_nodes_seal_for_a_gateway_and_every_gateway_serves_it(site: Site,
