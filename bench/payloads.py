@@ -21,7 +21,7 @@ from server import Server, disk_bytes
 
 DIM = 32
 BATCH = 100
-ROUNDS = 5
+ROUNDS = 9
 POINTS = "/collections/c/points"
 
 type Body = dict[str, Any]
@@ -72,11 +72,14 @@ def reads(ids: list[str]) -> dict[str, tuple[str, int, Callable[[random.Random],
     }
 
 
-def cpu_us(server: Server, path: str, bodies: list[Body]) -> float:
-    before = server.cpu_s()
+def cpu_us(servers: list[Server], path: str, bodies: list[Body]) -> list[float]:
+    """The servers take turns for each request, so that both meet the same machine."""
+    before = [server.cpu_s() for server in servers]
     for body in bodies:
-        server.call("POST", POINTS + path, body)
-    return (server.cpu_s() - before) / len(bodies) * 1e6
+        for server in servers:
+            server.call("POST", POINTS + path, body)
+    return [(server.cpu_s() - at) / len(bodies) * 1e6
+            for server, at in zip(servers, before, strict=True)]
 
 
 def report(what: str, other: float, own: float) -> None:
@@ -103,7 +106,7 @@ def main() -> None:
         report("shards, MB on disk", *(disk_bytes(s.data / "shards") / 1e6 for s in servers))
         for what, (path, times, body) in reads(ids).items():
             rounds = [[body(draw) for _ in range(times)] for _ in range(ROUNDS)]
-            costs = [[cpu_us(server, path, bodies) for server in servers] for bodies in rounds]
+            costs = [cpu_us(servers, path, bodies) for bodies in rounds]
             report(f"{what}, CPU us", *map(statistics.median, zip(*costs, strict=True)))
 
 
