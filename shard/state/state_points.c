@@ -19,6 +19,8 @@
 #define POINT_LEN 20
 #define RECORD_HEAD_LEN 12
 #define NUM_KEY_LEN 9
+#define CACHE_LINE 64U
+#define PREFETCH_BYTES_MAX 2048U
 
 static enum shoal_err unreadable(enum state_table t, enum shoal_err rc, struct errbuf *why)
 {
@@ -311,7 +313,10 @@ enum shoal_err state_batch_get(const struct state *s, struct store_txn *txn, str
 enum shoal_err state_walk_begin(struct state_walk *w, const struct state *s, struct store_txn *txn,
                                 const struct point_id *from, bool payloads, struct errbuf *why)
 {
-    *w = (struct state_walk){ .state = s, .txn = txn, .payloads = payloads };
+    uint64_t stored = 0;
+    *w = (struct state_walk){ .state = s, .txn = txn };
+    TRY(payloads ? state_payload_count(s, txn, &stored) : SHOAL_OK);
+    w->payloads = stored > 0;
     if (from != NULL) {
         w->from = slice_make(w->from_key, point_id_key(from, w->from_key));
     }
@@ -357,6 +362,13 @@ static enum shoal_err walk_ahead(struct state_walk *w, struct errbuf *why)
     return get_records(w->state, w->txn, rows, w->len, w->records, why);
 }
 
+static void prefetch_record(struct slice sealed)
+{
+    for (size_t at = 0; at < sealed.len && at < PREFETCH_BYTES_MAX; at += CACHE_LINE) {
+        __builtin_prefetch(sealed.data + at);
+    }
+}
+
 enum shoal_err state_walk_next(struct state_walk *w, struct state_seen *out, struct errbuf *why)
 {
     if (!w->payloads) {
@@ -366,6 +378,9 @@ enum shoal_err state_walk_next(struct state_walk *w, struct state_seen *out, str
     TRY(w->at == w->len ? walk_ahead(w, why) : SHOAL_OK);
     if (w->at == w->len) {
         return SHOAL_ENOTFOUND;
+    }
+    if (w->at + 1 < w->len) {
+        prefetch_record(w->records[w->at + 1]);
     }
     *out = w->ahead[w->at];
     return take_payload(w->state, w->txn, w->records[w->at++], out, why);
