@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import os
 import pathlib
 import socket
 import subprocess
@@ -20,9 +21,10 @@ def nginx(folder: pathlib.Path) -> Iterator[str]:
         port = free.getsockname()[1]
     kinds = ("client_body", "proxy", "fastcgi", "uwsgi", "scgi")
     temporary = "".join(f"{kind}_temp_path {folder}/temp; " for kind in kinds)
+    user = "user root;" if os.geteuid() == 0 else ""  # Its default group may not exist.
     (folder / "nginx.conf").write_text(
-        f"daemon off; master_process off; pid {folder}/pid; events {{}} http {{ {temporary}"
-        f"access_log off; server {{ listen 127.0.0.1:{port}; root {folder}/www; }} }}")
+        f"{user} daemon off; master_process off; pid {folder}/pid; events {{}} http {{"
+        f"{temporary} access_log off; server {{ listen 127.0.0.1:{port}; root {folder}/www; }} }}")
     command = [installed("nginx") / "nginx", "-e", "stderr", "-c", folder / "nginx.conf"]
     with subprocess.Popen(command) as process:
         try:
