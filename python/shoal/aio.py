@@ -274,6 +274,7 @@ class AsyncDatabase(AsyncCollection):
 class AsyncFolder(AsyncCollection):
     """A :class:`shoal.Folder` for asyncio."""
 
+    publish = _awaited(folder.Folder.publish)
     close = _awaited(folder.Folder.close)
 
     async def __aenter__(self) -> Self:

@@ -125,7 +125,7 @@ def test_nothing_is_sent_to_a_server_that_cannot_act(shoal: Any, status: int) ->
                 with pytest.raises(shoal.Error, match="act for"):
                     db.acting_for(tenant="ada").count()
         server.shutdown()
-    assert paths == ["/v1/caller"] * 2
+    assert paths == ["/shoal.head", "/v1/caller", "/v1/caller"]
 
 
 # --- a shared directory ---------------------------------------------------------------------------
