@@ -41,6 +41,7 @@
     collections many of them: to make one, what they hold, and the next start
     activation  the first search of a server that a connection starts
     sleep       collections in the store: the local disk that they keep, and the time to wake
+    bucket      searches straight from a slow store beside LanceDB: rounds, bytes, time and cost
     backups     what a backup sends after one change of a gigabyte of payloads and originals
     overwrite   recall and disk after every point was written five times more
     memory      ten minutes of writes, deletes and searches, with a plot of the memory
@@ -119,6 +120,7 @@ PARTS = {
     "collections": ("part_collections", "run"),
     "activation": ("part_serverless", "run_activation"),
     "sleep": ("part_serverless", "run_sleep"),
+    "bucket": ("part_bucket", "run"),
     "backups": ("part_backups", "run"),
     "overwrite": ("part_overwrite", "run"),
     "memory": ("part_memory", "run"),
@@ -290,6 +292,10 @@ def parse() -> argparse.Namespace:
     parser.add_argument("--cold-rows", type=int, default=1000000, help="of cold")
     parser.add_argument("--collections", type=int, default=10000, help="of collections and sleep")
     parser.add_argument("--collection-points", type=int, default=10, help="in each of them")
+    parser.add_argument("--bucket-sets", default="clusters:200000",
+                        help="of bucket: sets and their points; clues:525172 needs --clues")
+    parser.add_argument("--bucket-keep", type=Path, metavar="DIR",
+                        help="of bucket: keeps what was loaded there, for the next run")
     parser.add_argument("--backup-mb", type=int, default=1000, help="of backups")
     parser.add_argument("--overwrite-rows", type=int, default=50000, help="of overwrite")
     parser.add_argument("--memory-rows", type=int, default=50000, help="of memory")
