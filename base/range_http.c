@@ -22,6 +22,7 @@
 #define FIRST_PAUSE_MS 50u
 #define RETRY_AFTER_S_MAX 2u
 #define SILENCE_MS 5000u
+#define BLAMED_SILENCE_NS (NS_PER_S / 2)
 /* A try gets twice its silence, and a millisecond for each byte that has come. */
 #define NS_PER_BYTE_MAX NS_PER_MS
 /* A try is hedged after a silence of so many times the usual wait for a reply. */
@@ -406,6 +407,20 @@ static enum shoal_err watch_tries(struct range_round *r, struct errbuf *why)
     return SHOAL_OK;
 }
 
+/* A deadline that passes during a long silence is the server's fault, and not the request's. */
+static enum shoal_err check_deadline(const struct range_round *r, struct errbuf *why)
+{
+    const enum shoal_err rc = work_poll(why);
+    for (size_t at = 0; rc == SHOAL_ETIMEOUT && at < r->tries_len; at++) {
+        const struct range_try *t = r->tries[at];
+        if (now() - t->heard_ns > BLAMED_SILENCE_NS) {
+            return err_set(why, SHOAL_EUNAVAILABLE, "cannot read %s/%s: the server does not answer",
+                           r->source->shown, t->task->get->name);
+        }
+    }
+    return rc;
+}
+
 static enum shoal_err run_round(struct range_round *r, struct errbuf *why)
 {
     const atomic_bool *cancel = r->source->config.cancel;
@@ -413,7 +428,7 @@ static enum shoal_err run_round(struct range_round *r, struct errbuf *why)
         if (cancel != NULL && atomic_load(cancel)) {
             return err_set(why, SHOAL_ECANCELED, "the server is stopping");
         }
-        TRY(work_poll(why));
+        TRY(check_deadline(r, why));
         TRY(begin_due_tasks(r, why));
         enum http_outcome outcome = HTTP_FAILED;
         const struct http_transfer *ended = http_multi_next(r->multi, POLL_MS, &outcome);

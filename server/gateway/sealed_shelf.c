@@ -188,7 +188,9 @@ static enum shoal_err load(struct sealed_shelf *s, const struct sealed_order *or
     SCOPED(sealed_origin_release) struct sealed_origin origin = { .arg = NULL };
     SCOPED(sealed_collection_unref) struct sealed_collection *sealed = NULL;
     work_begin(&meter);
-    TRY(work_end(&meter, order->load(order->arg, &origin, why), why));
+    const enum shoal_err loaded = order->load(order->arg, &origin, why);
+    (void)work_end(&meter, loaded, NULL); /* The load knows best why its time has run out. */
+    TRY(loaded);
     origin.place.cache = s->gateway->store_cache->blocks;
     origin.place.owner = order->owner;
     if (origin.place.tenant == 0) {

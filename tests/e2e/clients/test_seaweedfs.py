@@ -1,6 +1,7 @@
 """Backups and sleep in a real S3-compatible server: SeaweedFS (deps/seaweedfs.sh). It listens on
 free ports of loopback, and reports to nobody."""
 
+import random
 import signal
 
 import pytest
@@ -59,10 +60,29 @@ def test_a_store_that_stands_still_shows_in_the_status_and_heals(seaweed, tmp_pa
         sleep(a, "c")
         seaweed.process.send_signal(signal.SIGSTOP)
         try:
-            assert a.call("POST", "/collections/c/points/count?timeout=1", {})[0] == 503
+            status, answer = a.call("POST", "/collections/c/points/scroll?timeout=1", {})
+            assert status == 503, answer
             until(lambda: health(a)[0]["state"] == "failed", [a])
             assert count(a, "awake") == 5
         finally:
             seaweed.process.send_signal(signal.SIGCONT)
         assert count(a, "c") == 5
         until(lambda: health(a)[0]["state"] == "none", [a])
+
+
+def test_a_gateway_without_data_reads_a_sleeping_collection_by_range(seaweed, tmp_path):
+    notes = [random.Random(i).randbytes(4000).hex() for i in range(600)]
+    search = {"query": [1, 0], "limit": 5, "with_payload": True}
+    with server(seaweed, tmp_path / "a", "ranges") as a, \
+            server(seaweed, tmp_path / "g", "ranges", roles="gateway", join=a.nng) as gateway:
+        make(a, "c", 1)
+        a.ok("PUT", "/collections/c/points?wait=true", {"points": [
+            {"id": i, "vector": [i * 7 % 601, 1], "payload": {"note": note}}
+            for i, note in enumerate(notes)]})
+        awake = a.ok("POST", "/collections/c/points/query", search)
+        sleep(gateway, "c")
+        assert gateway.ok("POST", "/collections/c/points/query", search) == awake
+        assert gateway.ok("GET", "/v1/status")["store_cache"]["fetched_bytes"] < 1e6
+        page = gateway.ok("POST", "/collections/c/points/scroll", {"limit": 600})
+        assert [point["payload"]["note"] for point in page["points"]] == notes
+        assert sleeping(gateway) == {"c": 600}
