@@ -36,6 +36,16 @@ enum shoal_err scratch_open(const char *path, size_t len, struct scratch *out, s
     return rc;
 }
 
+enum shoal_err scratch_open_memory(size_t len, struct scratch *out, struct errbuf *why)
+{
+    void *bytes = mmap(NULL, len, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+    if (bytes == MAP_FAILED) {
+        return err_errno(why, errno, "map of %zu bytes", len);
+    }
+    *out = (struct scratch){ .bytes = bytes, .len = len };
+    return SHOAL_OK;
+}
+
 void scratch_expect_passes(const struct scratch *s)
 {
     (void)madvise(s->bytes, s->len, MADV_SEQUENTIAL); /* It is only a hint. */

@@ -20,6 +20,9 @@ struct scratch {
  * SHOAL_EIO, SHOAL_ENOMEM, SHOAL_ENOTFOUND. */
 SHOAL_MUST_CHECK enum shoal_err scratch_open(const char *path, size_t len, struct scratch *out,
                                              struct errbuf *why);
+/* The same without a file, for when the disk fails. SHOAL_ENOMEM. */
+SHOAL_MUST_CHECK enum shoal_err scratch_open_memory(size_t len, struct scratch *out,
+                                                    struct errbuf *why);
 /* Tells the system that the block is only read from its start to its end. The system then reads
  * ahead, and drops these pages before others. */
 void scratch_expect_passes(const struct scratch *s);
