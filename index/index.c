@@ -6,6 +6,7 @@
 #include "index/copies.h"
 #include "index/hnsw/hnsw_graph.h"
 #include "index/index_ops.h"
+#include "index/index_parts.h"
 #include "index/ivf/ivf.h"
 #include "index/plateau.h"
 #include "index/prepared.h"
@@ -160,7 +161,7 @@ static enum shoal_err check_build(const struct index_config *config, struct errb
 
 /* As what it is built from lies. Of vectors that are scaled only when they are compared the derived
  * parts are the same as of scaled ones. */
-static struct index_config config_of_floats(const struct index_config *config)
+struct index_config index__config_of_floats(const struct index_config *config)
 {
     struct index_config own = *config;
     own.element = ELEMENT_F32;
@@ -243,8 +244,8 @@ enum shoal_err index_build_from(const struct index_config *config, struct index_
     if (index__canceled(cancel)) {
         return err_set(why, SHOAL_ECANCELED, "the build was cancelled");
     }
-    const enum shoal_err rc = build(config_of_floats(config), prior, spill, vectors, rows, cancel,
-                                    out, why);
+    const enum shoal_err rc = build(index__config_of_floats(config), prior, spill, vectors, rows,
+                                    cancel, out, why);
     assert(rc != SHOAL_OK || (out->kind != INDEX_AUTO && out->codec != INDEX_CODEC_AUTO));
     assert(rc != SHOAL_OK || (out->codes == NULL) == (out->codec == INDEX_CODEC_NONE));
     if (rc != SHOAL_OK) {
@@ -291,7 +292,7 @@ enum shoal_err index_encode(const struct index_config *config, struct index_spil
 {
     *codes_out = NULL;
     *codes_len_out = 0;
-    struct index_config own = config_of_floats(config);
+    struct index_config own = index__config_of_floats(config);
     own.codec = index_codec_resolve(own.codec, own.kind, own.distance, own.dim);
     enum shoal_err rc = check_rows(&own, packed_floats(vectors, own.dim), rows, why);
     if (rc != SHOAL_OK) {
@@ -329,7 +330,7 @@ enum shoal_err index_open(const struct index_config *config, const void *vectors
                                     .rows = rows,
                                     .distance = config->distance };
     ix->bytes_len = bytes.len;
-    const struct index_config own = config_of_floats(config);
+    const struct index_config own = index__config_of_floats(config);
     rc = ix->ops->open(&own, &ix->rows, bytes, &ix->state, why);
     if (rc != SHOAL_OK) {
         mem_free(ix);
@@ -353,7 +354,7 @@ enum shoal_err index_add_codes(struct index *ix, const struct index_config *conf
     const struct index_config rows = { .distance = ix->rows.distance,
                                        .dim = ix->rows.vectors.dim,
                                        .codec = config->codec };
-    const struct index_config own = config_of_floats(&rows);
+    const struct index_config own = index__config_of_floats(&rows);
     struct codes opened;
     enum shoal_err rc = codes_open(&opened, &own, ix->rows.rows, codes, why);
     if (rc != SHOAL_OK) {
@@ -362,6 +363,11 @@ enum shoal_err index_add_codes(struct index *ix, const struct index_config *conf
     ix->codes = opened;
     ix->codes_len = codes.len;
     return SHOAL_OK;
+}
+
+struct index_parts index__parts(const struct index *ix)
+{
+    return (struct index_parts){ &ix->rows, &ix->codes, ix->ops == &index__ivf ? ix->state : NULL };
 }
 
 size_t index_sketches_len(const struct index *ix)
