@@ -1,10 +1,12 @@
 #include "shard/filter_rows.h"
 
 #include "base/json/json.h"
+#include "base/mem.h"
 #include "base/rand.h"
 #include "base/work.h"
 #include "shard/filter/filter_lookup.h"
 #include "shard/shard_view.h"
+#include "shard/state/state_announce.h"
 
 #include <sys/param.h>
 
@@ -14,6 +16,12 @@
 #define WALK_COST 4
 /* A sample ends at one in so many of the rows that it may spare. */
 #define SAMPLE_SHARE 32
+/* In a sealed shard each enlargement of a sample costs a round. So it begins with so many rows, and
+ * grows by this factor. */
+#define SEALED_SAMPLE_MIN 64
+#define SEALED_SAMPLE_GROWTH 4
+/* The records of so many rows are fetched from a store at a time. */
+#define FETCHED_ROWS_MAX 1024
 
 static const struct filter_forms bitmaps;
 
@@ -25,6 +33,9 @@ struct evaluation {
     const struct generation *g;
     struct row_set *out;
     struct row_set *unasked; /* while ask_many runs */
+    /* While ask_few runs in a sealed shard: the rows whose records are announced. Else NULL. */
+    struct row_place *announced;
+    size_t announced_len;
     const struct filter_forms *forms;
     struct filter_result *result;
     uint64_t deadline_ns;
@@ -56,9 +67,8 @@ static enum shoal_err look_at_clock(struct evaluation *e, struct errbuf *why)
 static enum shoal_err point_at(const struct evaluation *e, const struct row_place *place,
                                struct filter_point *out, struct errbuf *why)
 {
-    struct vectors vectors;
-    generation_vectors(e->g, place, &vectors);
-    *out = (struct filter_point){ .schema = &e->g->schema, .spaces = vectors_spaces(&vectors) };
+    *out = (struct filter_point){ .schema = &e->g->schema,
+                                  .spaces = generation_spaces(e->g, place) };
     enum shoal_err rc = generation_id(e->g, place, &out->id);
     return rc != SHOAL_OK ? err_set(why, rc, "an id of a segment is damaged") : SHOAL_OK;
 }
@@ -152,6 +162,40 @@ static enum shoal_err ask_place(struct evaluation *e, const struct row_place *pl
     return ask_point(e, place, &point, payload, why);
 }
 
+/* A record has the id too. */
+static enum shoal_err ask_record(struct evaluation *e, const struct row_place *place,
+                                 struct errbuf *why)
+{
+    const uint64_t rows[STATE_BATCH_MAX] = { generation_row(e->g, place) };
+    struct state_batch b = { .len = 1 };
+    TRY(state_batch_records(e->view->state, e->view->txn, rows, &b, why));
+    if (!b.found[0]) {
+        return ask_place(e, place, why);
+    }
+    const struct filter_point point = { b.seen[0].id, &e->g->schema,
+                                        generation_spaces(e->g, place) };
+    return ask_point(e, place, &point, b.seen[0].payload, why);
+}
+
+static enum shoal_err ask_announced(struct evaluation *e, struct errbuf *why)
+{
+    const size_t len = e->announced_len;
+    e->announced_len = 0;
+    for (size_t i = 0; i < len; i++) {
+        TRY(ask_record(e, &e->announced[i], why));
+    }
+    return SHOAL_OK;
+}
+
+static enum shoal_err announce_place(struct evaluation *e, const struct row_place *place,
+                                     struct errbuf *why)
+{
+    const uint64_t row = generation_row(e->g, place);
+    state_announce_rows(e->view->state, e->view->txn, &row, 1);
+    e->announced[e->announced_len++] = *place;
+    return e->announced_len == FETCHED_ROWS_MAX ? ask_announced(e, why) : SHOAL_OK;
+}
+
 /* Random steps, since equal ones may keep time with the payloads. */
 static uint64_t next_skip(struct evaluation *e)
 {
@@ -176,7 +220,8 @@ static enum shoal_err ask_part(struct evaluation *e, const struct row_set_part *
             }
             e->skip = next_skip(e);
             place.at = i * 64 + (uint32_t)__builtin_ctzll(w);
-            enum shoal_err rc = ask_place(e, &place, why);
+            enum shoal_err rc = e->announced != NULL ? announce_place(e, &place, why)
+                                                     : ask_place(e, &place, why);
             if (rc != SHOAL_OK) {
                 return rc;
             }
@@ -185,7 +230,8 @@ static enum shoal_err ask_part(struct evaluation *e, const struct row_set_part *
     return SHOAL_OK;
 }
 
-static enum shoal_err ask_few(struct evaluation *e, const struct row_set *open, struct errbuf *why)
+static enum shoal_err ask_parts(struct evaluation *e, const struct row_set *open,
+                                struct errbuf *why)
 {
     for (size_t i = 0; i < e->g->segments_len; i++) {
         const struct row_place place = { .segment = i };
@@ -202,6 +248,20 @@ static enum shoal_err ask_few(struct evaluation *e, const struct row_set *open, 
         }
     }
     return SHOAL_OK;
+}
+
+static enum shoal_err ask_few(struct evaluation *e, const struct row_set *open, struct errbuf *why)
+{
+    if (!state_is_sealed(e->view->state) || !filter_needs_payload(e->filter) ||
+        e->unasked != NULL) {
+        return ask_parts(e, open, why);
+    }
+    e->announced = mem_array(FETCHED_ROWS_MAX, sizeof(*e->announced));
+    TRY_ALLOC(e->announced);
+    const enum shoal_err rc = ask_parts(e, open, why);
+    const enum shoal_err last = rc == SHOAL_OK ? ask_announced(e, why) : rc;
+    mem_free(TAKE(e->announced));
+    return last;
 }
 
 static enum shoal_err ask_payload(void *arg, const struct state_seen *seen, struct errbuf *why)
@@ -246,7 +306,10 @@ static enum shoal_err ask_sample(struct evaluation *e, const struct rows *maybe,
     row_set_fill(&rows, e->g, maybe);
     rand_seeded_init(&e->rand, 1);
     for (uint64_t len = 0; rc == SHOAL_OK && e->matches < wanted && len < most;) {
-        const uint64_t more = wanted + len / 4;
+        const uint64_t more =
+            state_is_sealed(e->view->state)
+                ? MIN(MAX(wanted, SEALED_SAMPLE_MIN) + (len * (SEALED_SAMPLE_GROWTH - 1)), most)
+                : wanted + len / 4;
         len += more;
         e->step = rows.len / more;
         e->skip = next_skip(e) / 2;

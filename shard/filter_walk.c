@@ -3,6 +3,7 @@
 #include "base/json/json_skim.h"
 #include "base/work.h"
 #include "shard/filter/filter_join.h"
+#include "shard/segment/segment_remote.h"
 #include "shard/shard_view.h"
 #include "shard/state/state_announce.h"
 
@@ -60,6 +61,15 @@ static enum shoal_err name_row(struct naming *n, uint64_t row, struct errbuf *wh
     return rc == SHOAL_OK ? rc : err_set(why, rc, "an id of a segment is damaged");
 }
 
+static void announce_row(void *naming, uint64_t row)
+{
+    const struct generation *g = ((const struct naming *)naming)->g;
+    struct row_place place;
+    if (generation_find(g, row, &place) && place.segment != SIZE_MAX) {
+        segment_announce_id(g->segments[place.segment].segment, place.at);
+    }
+}
+
 static enum shoal_err name_block(struct naming *n, const struct rows_block *b, struct errbuf *why)
 {
     const uint64_t first = b->number << ROWS_BLOCK_BITS;
@@ -99,6 +109,9 @@ static enum shoal_err name_candidates(struct filter_walk *w, const struct genera
     struct naming n = { .g = g, .ids = arena_array(&w->arena, len, sizeof(*n.ids)) };
     if (n.ids == NULL) {
         return err_set(why, SHOAL_ENOMEM, "out of memory for the points of a filter");
+    }
+    if (generation_is_remote(g)) {
+        rows_each_between(rows, 0, g->next_row, announce_row, &n);
     }
     for (size_t i = 0; i < rows->len; i++) {
         enum shoal_err rc = name_block(&n, &rows->blocks[i], why);

@@ -115,10 +115,9 @@ static uint32_t keep_living(uint64_t *words, uint32_t rows, const struct bits *a
 
 static void fill_segment(struct segment *segment, const struct rows *rows, uint64_t *words)
 {
-    const uint64_t *numbers = segment_rows(segment);
     const uint32_t len = segment_info(segment)->rows;
     if (!segment_has_gaps(segment)) {
-        rows_bits(rows, numbers[0], len, words);
+        rows_bits(rows, segment_row(segment, 0), len, words);
         return;
     }
     const struct row_map *map = segment_row_map(segment);
@@ -127,7 +126,7 @@ static void fill_segment(struct segment *segment, const struct rows *rows, uint6
         return;
     }
     for (uint32_t i = 0; i < len; i++) { /* slow, and without memory */
-        words[i / 64] |= (uint64_t)rows_has(rows, numbers[i]) << (i % 64);
+        words[i / 64] |= (uint64_t)rows_has(rows, segment_row(segment, i)) << (i % 64);
     }
 }
 
@@ -178,7 +177,7 @@ struct row_listing {
 static void list_row(void *arg, uint64_t row)
 {
     struct row_listing *l = arg;
-    uint32_t at = (uint32_t)(row - segment_rows(l->view->segment)[0]);
+    uint32_t at = (uint32_t)(row - segment_row(l->view->segment, 0));
     const bool there = l->map != NULL ? row_map_find(l->map, row, &at)
                                       : at < segment_info(l->view->segment)->rows;
     if (there && (l->view->alive == NULL || bits_get(l->view->alive, at))) {
@@ -311,8 +310,9 @@ enum shoal_err row_set_numbers(const struct row_set *set, const struct generatio
     *out = rows_none();
     assert(set->segments_len == g->segments_len);
     for (size_t i = 0; i < g->segments_len; i++) {
-        enum shoal_err rc = put_part(&u, row_set_segment(set, i),
-                                     segment_rows(g->segments[i].segment), 0);
+        const struct segment *segment = g->segments[i].segment;
+        enum shoal_err rc = put_part(&u, row_set_segment(set, i), segment_rows(segment),
+                                     segment_info(segment)->row_begin);
         if (rc != SHOAL_OK) {
             return rc;
         }

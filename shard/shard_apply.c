@@ -309,7 +309,7 @@ static enum shoal_err move_point(struct applying *a, const struct op *op, size_t
     }
     struct arena arena; /* an operation may move all points */
     arena_init(&arena, SCRATCH_BYTES_MAX);
-    enum shoal_err rc = generation_take_vectors(a->g, &place, &arena, &vectors);
+    enum shoal_err rc = generation_take_vectors(a->g, &place, SPACES_ALL, &arena, &vectors);
     if (rc != SHOAL_OK) {
         rc = err_set(why, rc, "out of memory for a point's vectors");
         goto done;

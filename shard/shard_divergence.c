@@ -35,7 +35,7 @@ static enum shoal_err mix_vectors(struct digesting *d, uint64_t row, struct errb
         return err_set(why, SHOAL_ECORRUPT, "a point's row %" PRIu64 " is nowhere", row);
     }
     arena_reset(&d->arena);
-    const enum shoal_err rc = generation_take_vectors(g, &place, &d->arena, &vectors);
+    const enum shoal_err rc = generation_take_vectors(g, &place, SPACES_ALL, &d->arena, &vectors);
     for (uint32_t i = 0; rc == SHOAL_OK && i < g->schema.spaces_len; i++) {
         mix(d, vectors.of[i],
             vectors.of[i] == NULL ? 0 : schema_packed_bytes(&g->schema, &vectors, i));

@@ -22,7 +22,6 @@
 #include "shard/state/postings.h"
 #include "shard/state/state_announce.h"
 
-#include <assert.h>
 #include <math.h>
 #include <stdlib.h>
 
@@ -364,9 +363,13 @@ enum shoal_err shard_order(struct shard *s, const struct shard_order *q, struct 
         if (rc != SHOAL_OK) {
             goto done;
         }
-        assert(records[i].found);
+        if (!records[i].found) {
+            rc = err_set(why, SHOAL_ECORRUPT, "state.mdb: a point has a row and is not there");
+            goto done;
+        }
     }
-    *n_out = o.len;
+    rc = shard__fetch_waiting(&o.reading, why);
+    *n_out = rc == SHOAL_OK ? o.len : 0;
 done:
     shard__view_end(&o.reading.view);
     arena_release(&o.scratch);

@@ -1,6 +1,7 @@
 /* Reading points by id: fetch, scroll, count. Each call reads one transaction of state.mdb, and
  * vectors from a generation at the same applied index, so what it answers was all there at one
  * moment. */
+#include "base/array.h"
 #include "base/point/backlog_member.h"
 #include "shard/filter_rows.h"
 #include "shard/filter_walk.h"
@@ -15,6 +16,10 @@
 
 #include <assert.h>
 #include <inttypes.h>
+#include <sys/param.h>
+
+/* The vectors of so many points are fetched from a store at a time. */
+#define FETCHED_VECTORS_MAX 1024U
 
 /* --- records ---------------------------------------------------------------------------------- */
 
@@ -71,8 +76,9 @@ static enum shoal_err find_vectors(const struct shard_reading *r, const struct s
     const struct generation *g = r->view.g;
     if (generation_find(g, row, &place) &&
         (place.segment == SIZE_MAX || segment_checked(g->segments[place.segment].segment) != 0)) {
-        return generation_take_vectors(g, &place, r->arena, out) == SHOAL_OK ? SHOAL_OK
-                                                                             : no_memory(why);
+        return generation_take_vectors(g, &place, r->what.spaces, r->arena, out) == SHOAL_OK
+                   ? SHOAL_OK
+                   : no_memory(why);
     }
     char id[POINT_ID_TEXT_MAX];
     (void)point_id_print(&of->id, id);
@@ -112,8 +118,33 @@ static enum shoal_err copy_vectors(const struct shard_reading *r, uint64_t row,
     return SHOAL_OK;
 }
 
+static enum shoal_err let_wait(struct shard_reading *r, uint64_t row, struct shard_record *record,
+                               struct errbuf *why)
+{
+    if (ARRAY_RESERVE(r->arena, r->waiting, r->waiting_len, &r->waiting_cap, 1) != SHOAL_OK ||
+        ARRAY_RESERVE(r->arena, r->waiting_rows, r->waiting_len, &r->waiting_rows_cap, 1) !=
+            SHOAL_OK) {
+        return no_memory(why);
+    }
+    r->waiting[r->waiting_len] = record;
+    r->waiting_rows[r->waiting_len++] = row;
+    return SHOAL_OK;
+}
+
+enum shoal_err shard__fetch_waiting(struct shard_reading *r, struct errbuf *why)
+{
+    for (size_t i = 0; i < r->waiting_len; i++) {
+        if (i % FETCHED_VECTORS_MAX == 0) {
+            const size_t len = MIN(r->waiting_len - i, FETCHED_VECTORS_MAX);
+            TRY(generation_fetch_ahead(r->view.g, r->waiting_rows + i, len, r->what.spaces, why));
+        }
+        TRY(copy_vectors(r, r->waiting_rows[i], r->waiting[i], why));
+    }
+    return SHOAL_OK;
+}
+
 /* seen->payload is filled when it is asked for. */
-static enum shoal_err fill(const struct shard_reading *r, const struct state_seen *seen,
+static enum shoal_err fill(struct shard_reading *r, const struct state_seen *seen,
                            struct shard_record *out, struct errbuf *why)
 {
     *out = (struct shard_record){ .id = seen->id, .version = seen->point.version, .found = true };
@@ -124,12 +155,16 @@ static enum shoal_err fill(const struct shard_reading *r, const struct state_see
             return rc;
         }
     }
-    return r->what.spaces != 0 ? copy_vectors(r, seen->point.row, out, why) : SHOAL_OK;
+    if (r->what.spaces == 0) {
+        return SHOAL_OK;
+    }
+    return generation_is_remote(r->view.g) ? let_wait(r, seen->point.row, out, why)
+                                           : copy_vectors(r, seen->point.row, out, why);
 }
 
 /* --- fetch ------------------------------------------------------------------------------------ */
 
-enum shoal_err shard__fetch_one(const struct shard_reading *r, const struct point_id *id,
+enum shoal_err shard__fetch_one(struct shard_reading *r, const struct point_id *id,
                                 struct shard_record *out, struct errbuf *why)
 {
     struct state_seen seen = { .id = *id };
@@ -187,7 +222,7 @@ static enum shoal_err find_batch(const struct shard_reading *r, const struct fet
 }
 
 /* The points from `first` on, as many as a batch takes. */
-static enum shoal_err fetch_batch(const struct shard_reading *r, struct fetch_list *w, size_t first,
+static enum shoal_err fetch_batch(struct shard_reading *r, struct fetch_list *w, size_t first,
                                   struct shard_test *test, struct shard_record *records,
                                   struct errbuf *why)
 {
@@ -251,6 +286,7 @@ static enum shoal_err fetch(struct shard *s, struct fetch_list *w, const struct 
     for (size_t first = 0; first < w->len && rc == SHOAL_OK; first += STATE_BATCH_MAX) {
         rc = fetch_batch(&r, w, first, &test, records + first, why);
     }
+    rc = rc == SHOAL_OK ? shard__fetch_waiting(&r, why) : rc;
 done:
     shard__test_end(&test);
     shard__view_end(&r.view);
@@ -357,6 +393,7 @@ static enum shoal_err scroll(struct shard_reading *r, const struct shard_scroll 
     }
     walk.all.window.next = walk.window.next = (size_t)q->limit + 1;
     rc = scroll_page(r, &walk, q->limit, records, n_out, next, why);
+    rc = rc == SHOAL_OK ? shard__fetch_waiting(r, why) : rc;
 done:
     filter_walk_end(&walk);
     shard__view_end(&r->view);

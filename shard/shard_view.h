@@ -168,10 +168,16 @@ struct shard_reading {
     struct shard_fetch what;
     const struct json_path *path; /* what.path; NULL: the whole payload */
     struct arena *arena;
+    /* The records whose vectors lie in a store, and their rows. Both are in the arena. */
+    struct shard_record **waiting;
+    uint64_t *waiting_rows;
+    size_t waiting_len, waiting_cap, waiting_rows_cap;
 };
 
+/* Completes the records of shard__fetch_one with the vectors that lie in a store, all together. */
+enum shoal_err shard__fetch_waiting(struct shard_reading *r, struct errbuf *why);
 /* Reads one point; out->found says whether it is there. */
-enum shoal_err shard__fetch_one(const struct shard_reading *r, const struct point_id *id,
+enum shoal_err shard__fetch_one(struct shard_reading *r, const struct point_id *id,
                                 struct shard_record *out, struct errbuf *why);
 
 /* As shard_count, between shard__enter and shard__leave. */

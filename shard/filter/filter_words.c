@@ -10,6 +10,7 @@
 #include "base/work.h"
 #include "shard/filter/filter_parser.h"
 #include "shard/filter/filter_verdict.h"
+#include "shard/segment/word_remote.h"
 #include "shard/state/word_index.h"
 
 #include <assert.h>
@@ -292,6 +293,7 @@ static enum shoal_err look_up_tokens(const struct test_lookup *l, bool any, stru
     const struct tokens *tokens = l->bound;
     struct arena *arena = l->postings->arena;
     *out = any || tokens->len == 0 ? verdict_none() : verdict_exact(rows_all());
+    word_remote_announce(l->postings->words, l->field->number, tokens->list, tokens->len);
     for (size_t i = 0; i < tokens->len; i++) {
         struct verdict one;
         enum shoal_err rc = word_index_rows(l->postings, l->field->number, tokens->list[i],

@@ -1,12 +1,11 @@
 #include "shard/sealed/sealed_segment.h"
 
 #include "shard/sealed/sealed_head.h"
+#include "shard/sealed/sealed_notes.h"
 #include "shard/segment/segment_copy.h"
 #include "shard/segment/segment_file.h"
 
 #include <inttypes.h>
-
-SCOPE_POINTER(struct segment, segment_unref);
 
 /* --- writing ---------------------------------------------------------------------------------- */
 
@@ -30,6 +29,7 @@ enum shoal_err sealed_segment_write(struct segment *s, struct pack_writer *w, st
                                     const atomic_bool *cancel, struct errbuf *why)
 {
     struct segment_stream all;
+    SCOPED(buf_release) struct buf notes = buf_make(SEALED_HEAD_BYTES_MAX);
     uint8_t manifest[SEGMENT_MANIFEST_MAX];
     const size_t manifest_len = segment_manifest_encode(segment_info(s), manifest);
     TRY(segment_verify_bytes(s, why));
@@ -44,7 +44,8 @@ enum shoal_err sealed_segment_write(struct segment *s, struct pack_writer *w, st
     for (size_t i = 1; i < all.spans_len; i++) {
         TRY(write_part(all.spans[i], w, head, cancel, why));
     }
-    return sealed_put_section(slice_make(NULL, 0), head);
+    TRY(sealed_notes_write(s, w, &notes, cancel, why));
+    return sealed_put_section(buf_slice(&notes), head);
 }
 
 /* --- the entry -------------------------------------------------------------------------------- */
@@ -104,11 +105,13 @@ size_t sealed_segment_streams(const struct sealed_segment *s, struct block_strea
 enum shoal_err sealed_segment_open(const struct sealed_segment *s, struct sealed_reader *reader,
                                    struct segment **out, struct errbuf *why)
 {
-    struct block_stream streams[SEALED_SEGMENT_STREAMS_MAX];
-    struct slice bytes[SEALED_SEGMENT_STREAMS_MAX];
+    struct remote_notes notes = { .reader = reader, .parts = s->parts };
     *out = NULL;
-    TRY(sealed_reader_hold(reader, streams, sealed_segment_streams(s, streams), NULL, bytes, why));
-    return sealed_segment_open_local(s, bytes, out, why);
+    for (uint32_t i = 0; i < s->m.spaces_len; i++) {
+        notes.spaces[i].parts = s->spaces[i];
+    }
+    return sealed_notes_take(s->notes, &s->m, &notes) ? segment_open_remote(&s->m, &notes, out, why)
+                                                      : sealed_head_malformed(why);
 }
 
 enum shoal_err sealed_segment_open_local(const struct sealed_segment *s, const struct slice *bytes,

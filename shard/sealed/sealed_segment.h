@@ -1,7 +1,7 @@
 /* A segment of a sealed shard: a stream for each of its parts, and an entry in the head.
  *
  *     a section with the manifest; the stream of each part that has bytes, in the manifest's order;
- *     a section with the notes
+ *     a section with the notes (sealed_notes.h)
  *
  * Threads: any. */
 #ifndef SHOAL_SHARD_SEALED_SEALED_SEGMENT_H
@@ -34,9 +34,8 @@ SHOAL_MUST_CHECK enum shoal_err sealed_segment_take(struct slice *entries,
  * number. */
 size_t sealed_segment_streams(const struct sealed_segment *s, struct block_stream *out);
 
-/* Opens it for a remote shard. `s` and the reader outlive the segment. Errors as
- * sealed_reader_hold.
- */
+/* Opens it for a remote shard. `s` and the reader outlive the segment. It makes no
+ * request. SHOAL_ECORRUPT, SHOAL_ENOMEM. */
 SHOAL_MUST_CHECK enum shoal_err sealed_segment_open(const struct sealed_segment *s,
                                                     struct sealed_reader *reader,
                                                     struct segment **out, struct errbuf *why);

@@ -1,12 +1,14 @@
 #include "shard/sealed/sealed_words.h"
 
 #include "shard/sealed/sealed_head.h"
+#include "shard/segment/word_remote.h"
 
 enum shoal_err sealed_words_write(const struct word_part *part, struct pack_writer *w,
                                   struct buf *head, struct errbuf *why)
 {
     struct word_segment *s = part->segment;
     struct block_stream stream;
+    SCOPED(buf_release) struct buf notes = buf_make(SEALED_HEAD_BYTES_MAX);
     if (s == NULL || !word_segment_check(s)) {
         return err_set(why, SHOAL_EBUSY,
                        "a word segment is damaged and is being built anew; repeat later");
@@ -15,7 +17,8 @@ enum shoal_err sealed_words_write(const struct word_part *part, struct pack_writ
     TRY(pack_writer_end(w, &stream, why));
     TRY(buf_append(head, &s->file, sizeof(s->file)));
     TRY(sealed_put_stream(stream, head));
-    return sealed_put_section(slice_make(NULL, 0), head);
+    TRY(word_remote_describe(part, &notes));
+    return sealed_put_section(buf_slice(&notes), head);
 }
 
 enum shoal_err sealed_words_take(struct slice *entries, const struct sealed_reader *reader,
@@ -31,8 +34,5 @@ enum shoal_err sealed_words_take(struct slice *entries, const struct sealed_read
 enum shoal_err sealed_words_open(const struct sealed_words *s, struct sealed_reader *reader,
                                  struct word_segment **out, struct errbuf *why)
 {
-    struct slice bytes;
-    *out = NULL;
-    TRY(sealed_reader_hold(reader, &s->stream, 1, NULL, &bytes, why));
-    return word_segment_borrow(bytes, s->file, out, why);
+    return word_remote_open(s->notes, s->file, s->stream, reader, out, why);
 }

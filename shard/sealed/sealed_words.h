@@ -1,6 +1,6 @@
 /* A word segment of a sealed shard: a stream with the bytes of its file, and an entry in the head.
  *
- *     u64 the file's name; the stream; a section with the notes
+ *     u64 the file's name; the stream; a section with the notes (segment/word_remote.h)
  *
  * Threads: any. */
 #ifndef SHOAL_SHARD_SEALED_SEALED_WORDS_H
@@ -25,8 +25,8 @@ SHOAL_MUST_CHECK enum shoal_err sealed_words_write(const struct word_part *part,
 SHOAL_MUST_CHECK enum shoal_err sealed_words_take(struct slice *entries,
                                                   const struct sealed_reader *reader,
                                                   struct sealed_words *out, struct errbuf *why);
-/* Opens it for a remote shard. `s` and the reader outlive the segment. Errors as
- * sealed_reader_hold. A local copy uses word_segment_borrow. */
+/* Opens it for a remote shard. `s` and the reader outlive the segment. It makes no
+ * request. SHOAL_ECORRUPT, SHOAL_ENOMEM. A local copy uses word_segment_borrow. */
 SHOAL_MUST_CHECK enum shoal_err sealed_words_open(const struct sealed_words *s,
                                                   struct sealed_reader *reader,
                                                   struct word_segment **out, struct errbuf *why);

@@ -3,6 +3,7 @@
 #include "shard/search/share.h"
 #include "shard/segment/contrast.h"
 #include "shard/segment/recall.h"
+#include "shard/segment/remote_recall.h"
 
 #include <math.h>
 
@@ -17,6 +18,8 @@
 #define RECALL_DEFAULT_LISTS 0.98F
 /* For both reasons a stated recall goes by this part of the misses that it allows. */
 #define STATED_MISSES ((1 - RECALL_DEFAULT_LISTS) / (1 - EFFORT_RECALL_DEFAULT))
+/* Likewise for a remote segment, by the default recall too. No live recall corrects it. */
+#define REMOTE_MISSES 0.5F
 /* A graph misses about so many of its ef nearest rows; a curve is not measured beyond this. */
 #define EF_MISSES 1.3F
 #define EF_RECALL_MAX 0.998F
@@ -168,6 +171,11 @@ static uint32_t measured_effort(const struct search_plan *plan, const struct seg
                              plan->limit, RECALL_DEFAULT, &expected);
 }
 
+static float recall_of_ef(uint32_t ef)
+{
+    return fminf(1 - (EF_MISSES / (float)(ef < EF_LEAST ? EF_LEAST : ef)), EF_RECALL_MAX);
+}
+
 /* The effort in lists for a search that names none, or one for a graph: then the recall is about
  * what a graph of sentences has with it. 0: nothing was measured. */
 static uint32_t lists_effort(const struct search_plan *plan, const struct segment *segment,
@@ -186,8 +194,7 @@ static uint32_t lists_effort(const struct search_plan *plan, const struct segmen
         }
         return corrected_effort(plan, segment, INDEX_IVF_FLAT, nprobe);
     }
-    const float wanted = fminf(1 - (EF_MISSES / (float)(ef < EF_LEAST ? EF_LEAST : ef)),
-                               EF_RECALL_MAX);
+    const float wanted = recall_of_ef(ef);
     float expected = 0;
     const uint32_t effort = recall_effort_for(INDEX_IVF_FLAT, curve, plan->limit, wanted,
                                               &expected);
@@ -215,6 +222,23 @@ uint32_t search__graph_effort(const struct search_plan *plan, const struct segme
     const double ef = fmax(INDEX_EF_DEFAULT * pow(share, 0.4), measured * pow(share, 0.2));
     const uint32_t corrected = corrected_effort(plan, segment, INDEX_HNSW, (float)floor(ef));
     return corrected < EF_LEAST ? EF_LEAST : corrected;
+}
+
+/* A named effort stands for the recall that it has in the local segment, whose lists find more. */
+float search__remote_misses(const struct search_plan *plan, const struct search_read *read)
+{
+    const struct search_scope *s = plan->scope;
+    const struct index_query *iq = &read->query;
+    const float promised = search__promised_recall(s);
+    if (promised > 0) {
+        return (1 - promised) * REMOTE_MISSES;
+    }
+    const struct recall_curve *curve = segment_recall(s->g->segments[read->segment].segment,
+                                                      s->q->space);
+    const float local = iq->nprobe != 0
+                            ? recall_found_with(INDEX_IVF_FLAT, curve, plan->limit, iq->nprobe)
+                            : recall_of_ef(iq->ef);
+    return fmaxf(1 - local, REMOTE_MISSES_MIN);
 }
 
 /* --- patience --------------------------------------------------------------------------------- */

@@ -39,6 +39,8 @@ void search__lists_effort(const struct search_plan *plan, const struct segment *
 /* The ef for a search that has none. `segment` is NULL for a graph without a curve. */
 uint32_t search__graph_effort(const struct search_plan *plan, const struct segment *segment,
                               uint64_t live, uint64_t rows);
+/* The share of the neighbours that may lie outside the lists that a remote segment is read by. */
+float search__remote_misses(const struct search_plan *plan, const struct search_read *read);
 /* Changes what a patient search asks of an index. */
 void search__be_patient(const struct search_plan *plan, struct index_query *iq);
 

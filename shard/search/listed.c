@@ -1,5 +1,6 @@
 /* Ranks the points that a query lists, by their vectors or by a formula. Its filter is not asked.
  * A formula reads each payload where it lies, so that none has to travel to whoever asks. */
+#include "base/mem.h"
 #include "base/page_faults.h"
 #include "base/work.h"
 #include "shard/filter/filter_lookup.h"
@@ -51,6 +52,21 @@ static void read_vectors_ahead(const struct search_scope *s, size_t first)
     }
 }
 
+/* Brings the vectors of all listed points from the store together. */
+static enum shoal_err fetch_vectors_ahead(const struct search_scope *s, struct errbuf *why)
+{
+    SCOPED(mem_free) uint64_t *rows = mem_array(s->q->ids_len + 1, sizeof(*rows));
+    size_t len = 0;
+    TRY_ALLOC(rows);
+    for (size_t i = 0; i < s->q->ids_len; i++) {
+        struct state_point p;
+        if (state_point_get(s->view.state, s->view.txn, &s->q->ids[i], &p, NULL) == SHOAL_OK) {
+            rows[len++] = p.row;
+        }
+    }
+    return generation_fetch_ahead(s->g, rows, len, 1U << s->q->space, why);
+}
+
 static enum shoal_err push_vector(struct search_step *step, struct search_scoring *c, size_t i,
                                   const struct state_point *p, struct errbuf *why)
 {
@@ -58,11 +74,12 @@ static enum shoal_err push_vector(struct search_step *step, struct search_scorin
     struct row_place place;
     struct vectors vectors;
     float score;
+    SCOPED(arena_release) struct arena copy = arena_make(SIZE_MAX);
     if (!generation_find(s->g, p->row, &place)) {
         return err_set(why, SHOAL_ECORRUPT, "row %llu of a point is nowhere",
                        (unsigned long long)p->row);
     }
-    generation_vectors(s->g, &place, &vectors);
+    TRY(generation_fetch_vectors(s->g, &place, 1U << s->q->space, &copy, &vectors));
     search__scoring_turn_to(c, place.segment);
     if (search__score_row(c, vectors.of[s->q->space], vectors.len[s->q->space], &score)) {
         topk_push(&step->top, i, score);
@@ -74,11 +91,13 @@ static enum shoal_err rank_by_vectors(struct search_step *step, struct errbuf *w
 {
     const struct search_scope *s = step->plan->scope;
     SCOPED(search__scoring_end) struct search_scoring scoring = { .row = NULL };
+    const bool is_remote = generation_is_remote(s->g);
     TRY(search__scoring_begin(&scoring, step, why));
+    TRY(is_remote ? fetch_vectors_ahead(s, why) : SHOAL_OK);
     for (size_t i = 0; i < s->q->ids_len; i++) {
         struct state_point p;
         bool is_found = false;
-        if (i % READ_AHEAD_POINTS == 0) {
+        if (i % READ_AHEAD_POINTS == 0 && !is_remote) {
             read_vectors_ahead(s, i);
         }
         TRY(search__look_at_clock(&scoring, why));

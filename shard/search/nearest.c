@@ -119,7 +119,12 @@ static enum shoal_err read_segment(struct search_step *step, const struct search
 static enum shoal_err read_segments(struct search_step *step, struct errbuf *why)
 {
     const struct search_plan *plan = step->plan;
+    size_t ranged = 0;
     for (size_t i = 0; i < plan->reads_len; i++) {
+        if (plan->reads[i].way == SEARCH_WAY_RANGES) {
+            ranged++;
+            continue;
+        }
         if (plan->reads[i].way == SEARCH_WAY_NONE) {
             step->outcome.repeat = SEARCH_TENANT_GRAPH_IS_DAMAGED;
             return SHOAL_OK;
@@ -130,7 +135,7 @@ static enum shoal_err read_segments(struct search_step *step, struct errbuf *why
     if (step->candidates.len > 0) {
         step->outcome.repeat = search__rescore(step);
     }
-    return SHOAL_OK;
+    return ranged > 0 ? search__read_ranges(step, why) : SHOAL_OK;
 }
 
 /* --- growing rows ----------------------------------------------------------------------------- */

@@ -194,9 +194,7 @@ static enum shoal_err judge_row(const struct generation *g, const struct judges 
 {
     *is_accepted = true;
     if (by->filter != NULL) {
-        struct vectors vectors;
-        generation_vectors(g, place, &vectors);
-        const struct filter_point point = { seen->id, &g->schema, vectors_spaces(&vectors) };
+        const struct filter_point point = { seen->id, &g->schema, generation_spaces(g, place) };
         TRY(shard__matches(by->filter, &point, seen->payload, is_accepted, why));
     }
     return *is_accepted && by->groups != NULL

@@ -151,7 +151,8 @@ struct search_read *search__add_read(struct search_plan *plan, size_t segment)
 bool search__is_indexed(const struct search_plan *plan, const struct search_read *read)
 {
     /* A segment that lacks a part of its index answers by a scan of its own. */
-    return (read->way == SEARCH_WAY_INDEX || read->way == SEARCH_WAY_TENANT_GRAPH) &&
+    return (read->way == SEARCH_WAY_INDEX || read->way == SEARCH_WAY_TENANT_GRAPH ||
+            read->way == SEARCH_WAY_RANGES) &&
            !segment_needs_rebuild(plan->scope->g->segments[read->segment].segment);
 }
 

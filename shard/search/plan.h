@@ -28,6 +28,7 @@ enum search_way {
     SEARCH_WAY_SHARED_SCAN,  /* likewise, once for the searches of a batch (shared_scan.h) */
     SEARCH_WAY_INDEX,        /* the segment's own, of the kind `index` */
     SEARCH_WAY_TENANT_GRAPH, /* the one of the number `tenant` */
+    SEARCH_WAY_RANGES,       /* the codes of a remote segment, with all others of the step */
     /* Only a tenant's graph lists the rows, and it was found damaged after the scope was opened. */
     SEARCH_WAY_NONE,
 };
@@ -50,6 +51,8 @@ struct search_read {
     /* If k hits are known already, the index is first asked for so many, and for k only if all of
      * these are among the best. 0: for k at once. */
     uint32_t first_k, first_ef;
+
+    float misses; /* for SEARCH_WAY_RANGES, as in struct remote_read */
 
     /* For the trace. With a stated recall: the effort that it needs, and the recall that was
      * measured there. */

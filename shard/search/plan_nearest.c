@@ -4,6 +4,7 @@
 #include "shard/search/plan.h"
 #include "shard/search/share.h"
 #include "shard/segment/recall.h"
+#include "shard/segment/segment_remote.h"
 #include "shard/upkeep/build_budget.h"
 
 #include <math.h>
@@ -42,7 +43,8 @@ static bool rescores_together(const struct search_scope *s)
     const struct search_params *p = &s->q->params;
     const bool is_plain = s->space.kind == VECTOR_DENSE && !s->is_narrowed && !p->exact &&
                           !p->ignore_codes && !p->no_rescore && p->oversampling == 0;
-    if (!is_plain || !build_budget_lacks_cache(shard__config(s->shard)->budget)) {
+    if (!is_plain || generation_is_remote(s->g) ||
+        !build_budget_lacks_cache(shard__config(s->shard)->budget)) {
         return false;
     }
     for (size_t i = 0; i < s->g->segments_len; i++) {
@@ -192,6 +194,34 @@ static void note_yardstick(struct search_plan *plan, const struct search_read *r
     }
 }
 
+/* --- remote segments -------------------------------------------------------------------------- */
+
+/* Even few matching rows are compared by their codes, since each vector would cost a request. */
+static void plan_remote(struct search_plan *plan, struct search_read *read)
+{
+    const struct search_scope *s = plan->scope;
+    const struct search_params *p = &s->q->params;
+    const struct segment *segment = s->g->segments[read->segment].segment;
+    struct index_query *iq = &read->query;
+    iq->vector = plan->vector;
+    iq->k = plan->k;
+    iq->exact = p->exact || p->ignore_codes || search__stated_recall(s) >= 1 ||
+                !search__index_fits(s, read->segment);
+    if (iq->exact) {
+        return;
+    }
+    read->way = SEARCH_WAY_RANGES;
+    read->misses = search__remote_misses(plan, read);
+    if (plan->is_patient) {
+        search__be_patient(plan, iq);
+    }
+    const size_t rows = read->rows.allowed_len;
+    if (rows > plan->yardstick.rows && (!s->is_narrowed || rows > SCAN_ROWS_MAX) &&
+        segment_has_remote_curve(segment, s->q->space)) {
+        plan->yardstick = (struct search_yardstick){ segment, rows };
+    }
+}
+
 /* --- all segments ----------------------------------------------------------------------------- */
 
 void search__plan_nearest(struct search_plan *plan, const struct search_aim *aim)
@@ -214,6 +244,10 @@ void search__plan_nearest(struct search_plan *plan, const struct search_aim *aim
     for (size_t i = 0; i < s->g->segments_len; i++) {
         struct search_read *read = search__add_read(plan, i);
         if (read == NULL) {
+            continue;
+        }
+        if (s->space.kind == VECTOR_DENSE && segment_is_remote(s->g->segments[i].segment)) {
+            plan_remote(plan, read);
             continue;
         }
         ask_segment(plan, aim, read);

@@ -15,6 +15,8 @@
 /* Products of components that a scan may take in one segment before its index is asked: about 10 ms
  * of one core. */
 #define SCAN_WORK_MAX (64ULL << 20)
+/* The same for a remote segment, where a scan fetches megabytes by then. */
+#define REMOTE_WORK_MAX (1ULL << 20)
 /* Candidates near each example: so many times what is wanted, and at least so many. */
 #define POOL_FACTOR 8U
 #define POOL_MIN 256U
@@ -36,8 +38,9 @@ static uint32_t count_leads(const struct search_plan *plan)
 static bool asks_index(const struct search_scope *s, const struct search_read *read, size_t pool)
 {
     const uint64_t rows = read->rows.allowed_len;
+    const uint64_t work_max = generation_is_remote(s->g) ? REMOTE_WORK_MAX : SCAN_WORK_MAX;
     return s->space.kind == VECTOR_DENSE && !s->q->params.exact && rows > pool &&
-           rows * scorer_words(&s->q->scorer, s->space.dim) > SCAN_WORK_MAX &&
+           rows * scorer_words(&s->q->scorer, s->space.dim) > work_max &&
            !segment_needs_rebuild(s->g->segments[read->segment].segment) &&
            search__index_fits(s, read->segment);
 }

@@ -7,6 +7,7 @@
 #include "base/order.h"
 #include "shard/scorer.h"
 #include "shard/search/scoring.h"
+#include "shard/segment/remote_scan.h"
 
 #include <stdlib.h>
 
@@ -47,6 +48,33 @@ static void push_row(struct scorer_ranking *r, uint64_t code, const void *row, u
 
 /* --- segments --------------------------------------------------------------------------------- */
 
+static bool fetches_vectors(const struct scorer_ranking *r, const struct segment *segment)
+{
+    return segment_is_remote(segment) && reads_vectors(r) && r->scope->space.kind == VECTOR_DENSE;
+}
+
+struct fetched_rows {
+    struct scorer_ranking *ranking;
+    size_t segment;
+    size_t scored; /* So many candidates are left out. */
+};
+
+static void push_fetched(void *arg, uint32_t ordinal, const void *vector)
+{
+    const struct fetched_rows *f = arg;
+    if (bsearch(&ordinal, f->ranking->candidates, f->scored, sizeof(ordinal), order_u32) == NULL) {
+        push_row(f->ranking, search_code(f->segment, ordinal), vector, 0);
+    }
+}
+
+static enum shoal_err score_fetched(struct fetched_rows f, const struct index_filter *rows,
+                                    struct errbuf *why)
+{
+    const struct search_scope *s = f.ranking->scope;
+    return remote_scan_each(s->g->segments[f.segment].segment, s->q->space, rows, push_fetched, &f,
+                            why);
+}
+
 /* next_row in a segment. Once all hits have the best score, only a lower id can win. */
 static uint32_t next_ordinal(const struct scorer_ranking *r, const struct segment *segment,
                              uint32_t at, uint32_t end)
@@ -71,6 +99,10 @@ static enum shoal_err scan_segment(struct scorer_ranking *r, const struct search
     const size_t scored = r->candidates_len;
     uint32_t len = 0;
     size_t next = 0;
+    r->step->tally.scanned += read->rows.allowed_len;
+    if (fetches_vectors(r, segment)) {
+        return score_fetched((struct fetched_rows){ r, read->segment, scored }, &read->rows, why);
+    }
     for (uint32_t at = 0; (at = next_ordinal(r, segment, at, rows)) < rows; at++) {
         while (next < scored && r->candidates[next] < at) {
             next++;
@@ -83,7 +115,6 @@ static enum shoal_err scan_segment(struct scorer_ranking *r, const struct search
                                            : NULL;
         push_row(r, search_code(read->segment, at), row, len);
     }
-    r->step->tally.scanned += read->rows.allowed_len;
     return SHOAL_OK;
 }
 
@@ -126,6 +157,12 @@ static enum shoal_err score_candidates(struct scorer_ranking *r, const struct se
     const struct segment *segment = r->scope->g->segments[read->segment].segment;
     TRY(find_candidates(r, read, why));
     qsort(r->candidates, r->candidates_len, sizeof(*r->candidates), order_u32);
+    r->step->tally.segments++;
+    if (fetches_vectors(r, segment)) {
+        const struct index_filter rows = { .listed = r->candidates,
+                                           .listed_len = r->candidates_len };
+        return score_fetched((struct fetched_rows){ r, read->segment, 0 }, &rows, why);
+    }
     for (size_t j = 0; j < r->candidates_len; j++) {
         const uint32_t at = r->candidates[j];
         uint32_t words;
@@ -134,7 +171,6 @@ static enum shoal_err score_candidates(struct scorer_ranking *r, const struct se
                      segment_vector(segment, r->scope->q->space, at, &words), 0);
         }
     }
-    r->step->tally.segments++;
     return SHOAL_OK;
 }
 

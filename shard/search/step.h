@@ -126,6 +126,12 @@ SHOAL_MUST_CHECK enum shoal_err search__rank_texts(struct search_step *step, str
 
 /* Fills `top` anew, with those candidates that are the best by their vectors (rescore.c). */
 enum search_repeat search__rescore(struct search_step *step);
+/* Pushes the best rows of all reads of SEARCH_WAY_RANGES to `top` (ranges.c). */
+SHOAL_MUST_CHECK enum shoal_err search__read_ranges(struct search_step *step, struct errbuf *why);
+/* These have the next read of a sealed shard bring ids along: that of one row, or of the rows that
+ * have the score of a neighbour in the list. They do not block (ranges.c). */
+void search__announce_id(const struct search_scope *s, uint64_t code);
+void search__announce_ties(const struct search_scope *s, const struct scan_hit *rows, size_t len);
 /* As segment_search into `room`, for a read of SEARCH_WAY_SHARED_SCAN (shared_scan.c). */
 SHOAL_MUST_CHECK enum shoal_err search__scan_shared(struct search_step *step,
                                                     const struct segment *segment,

@@ -59,6 +59,11 @@ static enum shoal_err read_records(const struct search_scope *s, struct store_tx
     }
     TRY(state_batch_records(shard__state(s->shard), txn, numbers, b, why));
     for (size_t i = 0; i < b->len; i++) {
+        if (!b->found[i]) {
+            search__announce_id(s, rows[i].row);
+        }
+    }
+    for (size_t i = 0; i < b->len; i++) {
         TRY(b->found[i] ? SHOAL_OK : name_row(s, &rows[i], &b->seen[i], why));
     }
     return SHOAL_OK;

@@ -184,3 +184,34 @@ enum shoal_err contrast_of(const struct segment *s, uint32_t space,
     *out = atomic_compare_exchange_strong(&s->spaces[i].contrast, &known, c) ? TAKE(c) : known;
     return SHOAL_OK;
 }
+
+/* --- storing ---------------------------------------------------------------------------------- */
+
+#define SAVED_FROM offsetof(struct segment_contrast, spread)
+
+static size_t saved_len(const struct segment_space *space)
+{
+    return offsetof(struct segment_contrast, centre) - SAVED_FROM +
+           (space->index.dim * sizeof(float));
+}
+
+enum shoal_err contrast_save(const struct segment_contrast *c, struct buf *out)
+{
+    return buf_append(out, (const char *)c + SAVED_FROM, saved_len(c->space));
+}
+
+enum shoal_err contrast_load(struct segment *s, uint32_t space, struct slice saved,
+                             struct errbuf *why)
+{
+    uint32_t i = 0;
+    if (!segment__find_space(s, space, &i) || saved.len != saved_len(&s->m.spaces[i])) {
+        return segment__unfit(s, why, "contrast", "it has another length");
+    }
+    struct segment_contrast *c = mem_calloc(1, sizeof(*c) + saved.len);
+    TRY_ALLOC(c);
+    c->segment = s;
+    c->space = &s->m.spaces[i];
+    memcpy((char *)c + SAVED_FROM, saved.data, saved.len);
+    atomic_store(&s->spaces[i].contrast, c);
+    return SHOAL_OK;
+}

@@ -7,12 +7,14 @@
  * searched for, and the least contrast that is usual for their first hits is kept. The average
  * distance of a query takes one comparison, with the centre of those rows.
  *
- * Nothing is stored. A segment measures this when it is built, or else when it is first asked.
+ * A segment measures this when it is built, or else when it is first asked. Only the head of a
+ * sealed shard stores it.
  *
  * Threads: any. */
 #ifndef SHOAL_SHARD_CONTRAST_H
 #define SHOAL_SHARD_CONTRAST_H
 
+#include "base/buf.h"
 #include "shard/segment/segment.h"
 
 /* Hits up to this rank can be judged. */
@@ -25,6 +27,12 @@ struct segment_contrast;
 SHOAL_MUST_CHECK enum shoal_err contrast_of(const struct segment *s, uint32_t space,
                                             const struct segment_contrast **out,
                                             struct errbuf *why);
+/* Appends it as f32: the spread, two quantiles for each rank, and the centre. */
+SHOAL_MUST_CHECK enum shoal_err contrast_save(const struct segment_contrast *c, struct buf *out);
+/* Gives those bytes, which may be foreign, to a segment that no other thread sees yet.
+ * SHOAL_ECORRUPT, SHOAL_ENOMEM. */
+SHOAL_MUST_CHECK enum shoal_err contrast_load(struct segment *s, uint32_t space, struct slice saved,
+                                              struct errbuf *why);
 /* The worst score that the hit of a rank, from 1 on, has for a query that is like the rows. With a
  * tolerance of 0 one row in ten has a worse one, with -1 every second, and with 1 hardly any. */
 float contrast_worst_usual(const struct segment_contrast *c, const float *query, size_t rank,

@@ -4,6 +4,7 @@
 #include "base/mem.h"
 #include "base/order.h"
 #include "shard/field/schema_change.h"
+#include "shard/segment/segment_remote.h"
 
 #include <assert.h>
 
@@ -172,11 +173,72 @@ void generation_vectors(const struct generation *g, const struct row_place *plac
     }
 }
 
+static bool is_remote(const struct generation *g, const struct row_place *place)
+{
+    return place->segment != SIZE_MAX && segment_is_remote(g->segments[place->segment].segment);
+}
+
+/* The segments of a generation are all remote, or none is. */
+bool generation_is_remote(const struct generation *g)
+{
+    return g->segments_len > 0 && segment_is_remote(g->segments[0].segment);
+}
+
+uint32_t generation_spaces(const struct generation *g, const struct row_place *place)
+{
+    if (!is_remote(g, place)) {
+        struct vectors vectors;
+        generation_vectors(g, place, &vectors);
+        return vectors_spaces(&vectors);
+    }
+    uint32_t spaces = 0;
+    for (uint32_t i = 0; i < g->schema.spaces_len; i++) {
+        const bool has = generation_segment_counts(g, place->segment, i) &&
+                         segment_has_vector(g->segments[place->segment].segment, i, place->at);
+        spaces |= (uint32_t)has << i;
+    }
+    return spaces;
+}
+
+enum shoal_err generation_fetch_vectors(const struct generation *g, const struct row_place *place,
+                                        uint32_t spaces, struct arena *arena, struct vectors *out)
+{
+    if (is_remote(g, place)) {
+        return segment_fetch_vectors(g->segments[place->segment].segment, place->at,
+                                     spaces & generation_spaces(g, place), arena, out);
+    }
+    generation_vectors(g, place, out);
+    return SHOAL_OK;
+}
+
+enum shoal_err generation_fetch_ahead(const struct generation *g, const uint64_t *rows, size_t len,
+                                      uint32_t spaces, struct errbuf *why)
+{
+    SCOPED(mem_free) struct remote_vector *vectors = NULL;
+    size_t vectors_len = 0;
+    size_t cap = 0;
+    for (size_t i = 0; i < len && spaces != 0 && generation_is_remote(g); i++) {
+        struct row_place place;
+        if (!generation_find(g, rows[i], &place) || !is_remote(g, &place)) {
+            continue;
+        }
+        for (uint32_t left = spaces & generation_spaces(g, &place); left != 0; left &= left - 1) {
+            const struct remote_vector v = { g->segments[place.segment].segment,
+                                             (uint32_t)__builtin_ctz(left), place.at,
+                                             SEGMENT_NO_POSITION, NULL };
+            if (g->schema.spaces[v.space].kind == VECTOR_DENSE) {
+                TRY(ARRAY_PUSH(NULL, vectors, vectors_len, &cap, v));
+            }
+        }
+    }
+    return segment_fetch_dense(vectors, vectors_len, why);
+}
+
 enum shoal_err generation_take_vectors(const struct generation *g, const struct row_place *place,
-                                       struct arena *arena, struct vectors *out)
+                                       uint32_t spaces, struct arena *arena, struct vectors *out)
 {
     enum element is[SPACES_MAX];
-    generation_vectors(g, place, out);
+    TRY(generation_fetch_vectors(g, place, spaces, arena, out));
     if (place->segment == SIZE_MAX) {
         return SHOAL_OK;
     }
@@ -208,10 +270,7 @@ uint64_t generation_row(const struct generation *g, const struct row_place *plac
     if (place->segment == SIZE_MAX) {
         return generation_chunk_row(g, place->chunk) + place->at;
     }
-    const struct segment *segment = g->segments[place->segment].segment;
-    const struct segment_manifest *m = segment_info(segment);
-    return m->row_end - m->row_begin == m->rows ? m->row_begin + place->at
-                                                : segment_rows(segment)[place->at];
+    return segment_row(g->segments[place->segment].segment, place->at);
 }
 
 enum shoal_err generation_id(const struct generation *g, const struct row_place *place,

@@ -138,13 +138,29 @@ SHOAL_MUST_CHECK enum shoal_err generation_drop_growing(struct generation *g, ui
 bool generation_find(const struct generation *g, uint64_t row, struct row_place *place);
 /* The reverse: the number of the row at a place. */
 uint64_t generation_row(const struct generation *g, const struct row_place *place);
-/* The vectors at a place that generation_find returned, packed as they are stored there. */
+/* Returns a bit for each space in which the row at a place has a vector. */
+uint32_t generation_spaces(const struct generation *g, const struct row_place *place);
+/* The vectors at a place that generation_find returned, packed as they are stored there. Not for a
+ * remote segment. */
 void generation_vectors(const struct generation *g, const struct row_place *place,
                         struct vectors *out);
-/* The same, packed as the schema says: copies in the arena where that differs. SHOAL_ENOMEM. */
+/* The same for any segment. A remote one gives only those of `spaces`, as segment_fetch_vectors. */
+SHOAL_MUST_CHECK enum shoal_err generation_fetch_vectors(const struct generation *g,
+                                                         const struct row_place *place,
+                                                         uint32_t spaces, struct arena *arena,
+                                                         struct vectors *out);
+/* Brings the dense vectors that remote segments have of these rows into the cache, all together.
+ * Errors as segment_fetch_dense. */
+SHOAL_MUST_CHECK enum shoal_err generation_fetch_ahead(const struct generation *g,
+                                                       const uint64_t *rows, size_t len,
+                                                       uint32_t spaces, struct errbuf *why);
+bool generation_is_remote(const struct generation *g);
+/* As generation_fetch_vectors, but packed as the schema says: copies in the arena where that
+ * differs. */
 SHOAL_MUST_CHECK enum shoal_err generation_take_vectors(const struct generation *g,
                                                         const struct row_place *place,
-                                                        struct arena *arena, struct vectors *out);
+                                                        uint32_t spaces, struct arena *arena,
+                                                        struct vectors *out);
 enum shoal_err generation_id(const struct generation *g, const struct row_place *place,
                              struct point_id *out);
 /* point_id_compare for the rows at two places. A damaged id comes first, so that a search keeps its

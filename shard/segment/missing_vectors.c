@@ -27,11 +27,11 @@ static bool add_segment(struct rows_union *u, const struct generation *g, size_t
                                     ? segment__places(s, i, SPACE_POSITIONS)
                                     : NULL;
     (void)work_spend(s->m.rows);
-    for (uint32_t at = 0, len = 0; at < s->m.rows; at++) {
+    for (uint32_t at = 0; at < s->m.rows; at++) {
         const bool has = positions != NULL ? positions[at] < s->m.spaces[i].rows
-                                           : has_any && segment_vector(s, space, at, &len) != NULL;
+                                           : has_any && segment_has_vector(s, space, at);
         if (!has && (v->alive == NULL || bits_get(v->alive, at)) &&
-            !add_row(u, segment_rows(s)[at])) {
+            !add_row(u, segment_row(s, at))) {
             return false;
         }
     }

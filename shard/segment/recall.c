@@ -17,7 +17,7 @@
 #define ROWS_MIN 2048u
 /* All questions are compared with about so many bytes of vectors at a time, which stay in the first
  * level of the cache meanwhile. */
-#define BLOCK_BYTES (24u * 1024)
+#define CACHED_BYTES (24u * 1024)
 /* The disk is asked for one such window of vectors while the one before it is compared. */
 #define WINDOW_BYTES (8u << 20)
 static const uint32_t depths[RECALL_DEPTHS] = { RECALL_DEPTH_MIN, 100 };
@@ -61,11 +61,13 @@ struct measuring {
     const struct segment *s;
     const struct segment_space *space;
     const atomic_bool *cancel;
+    size_t depth; /* So many neighbours are found for the first `deep` questions. */
+    size_t deep;
     struct packed stored;
     size_t row_bytes;
     struct asked_row asked[QUESTIONS];
     float *vectors;         /* QUESTIONS x dim */
-    struct scan_hit *truth; /* QUESTIONS x (DEPTH_MAX + 1) */
+    struct scan_hit *truth; /* QUESTIONS x (depth + 1) */
     struct index_hit *hits; /* DEPTH_MAX + 1 */
 };
 
@@ -106,8 +108,8 @@ static void draw_questions(struct measuring *m)
         q->row = rows[i];
         q->position = (size_t)(own - (const char *)m->stored.at) / m->row_bytes;
         q->vector = m->vectors + i * index->dim;
-        const size_t k = i < questions[RECALL_DEPTHS - 1] ? DEPTH_MAX : depths[0];
-        topk_init(&q->nearest, index->distance, m->truth + i * (DEPTH_MAX + 1), k + 1);
+        const size_t k = i < m->deep ? m->depth : depths[0];
+        topk_init(&q->nearest, index->distance, m->truth + i * (m->depth + 1), k + 1);
     }
 }
 
@@ -126,22 +128,26 @@ static void read_ahead(const struct measuring *m, size_t first, size_t len)
     }
 }
 
-static void note_worst(struct asked_row *q)
+/* Leaves the neighbours alone in `nearest`, without the question's own row. */
+static void note_neighbours(struct asked_row *q)
 {
+    struct scan_hit *hits = q->nearest.hits;
     topk_finish(&q->nearest);
+    const size_t len = --q->nearest.len;
     size_t own = 0;
-    while (own < q->nearest.len && q->nearest.hits[own].row != q->position) {
+    while (own < len && hits[own].row != q->position) {
         own++;
     }
-    for (size_t depth = 0; depth < RECALL_DEPTHS && depths[depth] < q->nearest.len; depth++) {
-        q->worst[depth] = q->nearest.hits[depths[depth] - (own >= depths[depth])].score;
+    memmove(hits + own, hits + own + 1, (len - own) * sizeof(*hits));
+    for (size_t depth = 0; depth < RECALL_DEPTHS && depths[depth] <= len; depth++) {
+        q->worst[depth] = hits[depths[depth] - 1].score;
     }
 }
 
 /* Reads the vectors once and in order for all questions, since they may not fit in memory. */
 static enum shoal_err find_truth(struct measuring *m, struct errbuf *why)
 {
-    const size_t block = (BLOCK_BYTES / m->row_bytes + 8) / 8 * 8;
+    const size_t block = (CACHED_BYTES / m->row_bytes + 8) / 8 * 8;
     const size_t window = (WINDOW_BYTES / (block * m->row_bytes) + 1) * block;
     read_ahead(m, 0, window);
     for (size_t first = 0; first < m->space->rows; first += block) {
@@ -158,7 +164,7 @@ static enum shoal_err find_truth(struct measuring *m, struct errbuf *why)
         }
     }
     for (size_t i = 0; i < QUESTIONS; i++) {
-        note_worst(&m->asked[i]);
+        note_neighbours(&m->asked[i]);
     }
     return SHOAL_OK;
 }
@@ -222,43 +228,66 @@ static enum shoal_err measure_depth(struct measuring *m, size_t depth, uint16_t 
     return SHOAL_OK;
 }
 
+static void measuring_release(struct measuring *m)
+{
+    mem_free(m->truth);
+    mem_free(m->hits);
+    mem_free(m->vectors);
+}
+SCOPE_VALUE(struct measuring, measuring_release);
+
+/* Draws the questions, and finds their neighbours. The caller has set the members up to `deep`. */
+static enum shoal_err measuring_begin(struct measuring *m, struct errbuf *why)
+{
+    m->stored = segment_dense_vectors(m->s, m->space->number);
+    m->row_bytes = m->stored.dim * element_size(m->stored.element);
+    m->truth = mem_array(QUESTIONS * (m->depth + 1), sizeof(*m->truth));
+    m->hits = mem_array(DEPTH_MAX + 1u, sizeof(*m->hits));
+    m->vectors = mem_array((size_t)QUESTIONS * m->stored.dim, sizeof(*m->vectors));
+    if (m->truth == NULL || m->hits == NULL || m->vectors == NULL) {
+        return err_set(why, SHOAL_ENOMEM, "out of memory to measure recall");
+    }
+    draw_questions(m);
+    return find_truth(m, why);
+}
+
 enum shoal_err recall_measure(const struct segment *s, uint32_t space, const atomic_bool *cancel,
                               struct recall_curve *out, struct errbuf *why)
 {
     *out = (struct recall_curve){ 0 };
+    SCOPED(measuring_release)
     struct measuring m = { .s = s,
                            .space = segment_manifest_space(segment_info(s), space),
-                           .cancel = cancel };
+                           .cancel = cancel,
+                           .depth = DEPTH_MAX,
+                           .deep = questions[RECALL_DEPTHS - 1] };
     if (m.space == NULL || m.space->kind != VECTOR_DENSE || m.space->index.kind == INDEX_FLAT ||
         m.space->rows < ROWS_MIN) {
         return SHOAL_OK;
     }
-    m.stored = segment_dense_vectors(s, space);
-    m.row_bytes = m.stored.dim * element_size(m.stored.element);
-    m.truth = mem_array((size_t)QUESTIONS * (DEPTH_MAX + 1), sizeof(*m.truth));
-    m.hits = mem_array(DEPTH_MAX + 1u, sizeof(*m.hits));
-    m.vectors = mem_array((size_t)QUESTIONS * m.stored.dim, sizeof(*m.vectors));
-    enum shoal_err rc = SHOAL_OK;
-    if (m.truth == NULL || m.hits == NULL || m.vectors == NULL) {
-        rc = err_set(why, SHOAL_ENOMEM, "out of memory to measure recall");
-        goto done;
-    }
-    draw_questions(&m);
-    rc = find_truth(&m, why);
-    if (rc != SHOAL_OK) {
-        goto done;
-    }
+    TRY(measuring_begin(&m, why));
     for (size_t depth = 0; depth < RECALL_DEPTHS; depth++) {
-        rc = measure_depth(&m, depth, out->found[depth], why);
-        if (rc != SHOAL_OK) {
-            goto done;
-        }
+        TRY(measure_depth(&m, depth, out->found[depth], why));
     }
-done:
-    mem_free(m.truth);
-    mem_free(m.hits);
-    mem_free(m.vectors);
-    return rc;
+    return SHOAL_OK;
+}
+
+enum shoal_err recall_each_question(const struct segment *s, uint32_t space, uint32_t neighbours,
+                                    const atomic_bool *cancel, recall_question_fn *each, void *arg,
+                                    struct errbuf *why)
+{
+    SCOPED(measuring_release)
+    struct measuring m = { .s = s,
+                           .space = segment_manifest_space(segment_info(s), space),
+                           .cancel = cancel,
+                           .depth = neighbours,
+                           .deep = QUESTIONS };
+    assert(m.space->rows > neighbours);
+    TRY(measuring_begin(&m, why));
+    for (size_t i = 0; i < QUESTIONS; i++) {
+        TRY(each(arg, m.asked[i].vector, m.asked[i].nearest.hits));
+    }
+    return SHOAL_OK;
 }
 
 /* --- choosing --------------------------------------------------------------------------------- */
@@ -289,6 +318,16 @@ float recall_greatest(const struct recall_curve *c, uint32_t k)
         greatest = fmaxf(greatest, share_at(c->found[depth_for(k)], step));
     }
     return greatest;
+}
+
+float recall_found_with(enum index_kind kind, const struct recall_curve *c, uint32_t k,
+                        uint32_t effort)
+{
+    float found = 0;
+    for (size_t step = 0; step < RECALL_STEPS && recall_effort(kind, step) <= effort; step++) {
+        found = fmaxf(found, share_at(c->found[depth_for(k)], step));
+    }
+    return found;
 }
 
 /* The first step that found as much, or RECALL_STEPS. */

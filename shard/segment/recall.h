@@ -16,6 +16,7 @@
 #ifndef SHOAL_SHARD_RECALL_H
 #define SHOAL_SHARD_RECALL_H
 
+#include "index/scan.h"
 #include "shard/segment/segment.h"
 
 /* The fewest hits that a curve is measured with. */
@@ -37,8 +38,21 @@ SHOAL_MUST_CHECK enum shoal_err recall_measure(const struct segment *s, uint32_t
                                                const atomic_bool *cancel, struct recall_curve *out,
                                                struct errbuf *why);
 
+/* `neighbours` go by position, the nearest first. The question's own row is not among them. */
+typedef enum shoal_err recall_question_fn(void *arg, const float *vector,
+                                          const struct scan_hit *neighbours);
+/* Calls `each` with the questions of a curve and so many true neighbours, which are fewer than the
+ * dense space has rows. Errors as recall_measure, and those of `each`. */
+SHOAL_MUST_CHECK enum shoal_err recall_each_question(const struct segment *s, uint32_t space,
+                                                     uint32_t neighbours, const atomic_bool *cancel,
+                                                     recall_question_fn *each, void *arg,
+                                                     struct errbuf *why);
+
 /* The greatest share of k neighbours that any effort found. */
 float recall_greatest(const struct recall_curve *c, uint32_t k);
+/* The share that was found with the greatest effort up to this one; 0 if none was measured. */
+float recall_found_with(enum index_kind kind, const struct recall_curve *c, uint32_t k,
+                        uint32_t effort);
 /* The least effort that found this share of k neighbours, and what it found; 0 when none did, or
  * nothing was measured: only a scan will do. */
 uint32_t recall_effort_for(enum index_kind kind, const struct recall_curve *c, uint32_t k,

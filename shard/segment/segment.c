@@ -49,6 +49,7 @@ static void segment_free(struct segment *s)
         tenant_graphs_close(s->spaces[i].tenants);
         segment__close_sparse(&s->spaces[i]);
     }
+    segment__remote_free(s);
     /* A snapshot may outlive its shard, and by then the name may be another segment's. While the
      * file is open no other one has its inode. */
     const bool removes = atomic_load(&s->retired) && s->path != NULL &&
@@ -168,7 +169,7 @@ static enum shoal_err take_parts(struct segment *s, const struct segment_parts *
     return SHOAL_OK;
 }
 
-static struct segment *segment_new(const struct segment_manifest *m)
+struct segment *segment__new(const struct segment_manifest *m)
 {
     struct segment *s = mem_calloc(1, sizeof(*s));
     if (s == NULL) {
@@ -192,7 +193,7 @@ enum shoal_err segment_open_parts(const struct segment_manifest *m,
                                   struct errbuf *why)
 {
     *out = NULL;
-    struct segment *s = segment_new(m);
+    struct segment *s = segment__new(m);
     if (s == NULL) {
         return err_set(why, SHOAL_ENOMEM, "out of memory for a segment");
     }
@@ -324,7 +325,7 @@ enum shoal_err segment_open(const char *dir, const struct disk *disk,
                             struct errbuf *why)
 {
     *out = NULL;
-    struct segment *s = segment_new(m);
+    struct segment *s = segment__new(m);
     if (s == NULL) {
         return err_set(why, SHOAL_ENOMEM, "out of memory for a segment");
     }
@@ -364,6 +365,11 @@ void segment_retire(struct segment *s)
 const struct segment_manifest *segment_info(const struct segment *s)
 {
     return &s->m;
+}
+
+bool segment_is_remote(const struct segment *s)
+{
+    return s->remote != NULL;
 }
 
 uint64_t segment_bytes(const struct segment *s)
@@ -415,10 +421,15 @@ const uint64_t *segment_rows(const struct segment *s)
     return (const uint64_t *)(const void *)s->parts[SEGMENT_ROWS].data;
 }
 
+uint64_t segment_row(const struct segment *s, uint32_t ordinal)
+{
+    return s->m.row_end - s->m.row_begin == s->m.rows ? s->m.row_begin + ordinal
+                                                      : segment_rows(s)[ordinal];
+}
+
 bool segment_has_gaps(const struct segment *s)
 {
-    const uint64_t *rows = segment_rows(s);
-    return rows[s->m.rows - 1] - rows[0] != s->m.rows - 1;
+    return segment_row(s, s->m.rows - 1) - segment_row(s, 0) != s->m.rows - 1;
 }
 
 /* Two readers may make one at the same time; the first one stays. */
@@ -438,7 +449,6 @@ const struct row_map *segment_row_map(struct segment *s)
 
 bool segment_find(const struct segment *s, uint64_t row, uint32_t *ordinal)
 {
-    const uint64_t *rows = segment_rows(s);
     uint32_t lo = 0;
     uint32_t hi = s->m.rows;
     if (row >= s->m.row_begin && row < s->m.row_end) { /* Only the gaps leave its place open. */
@@ -447,9 +457,9 @@ bool segment_find(const struct segment *s, uint64_t row, uint32_t *ordinal)
         lo = from < hi ? hi - (uint32_t)from : 0;
         hi = before < hi ? (uint32_t)before : hi;
     }
-    LOWER_BOUND(lo, hi, rows[lo] < row);
+    LOWER_BOUND(lo, hi, segment_row(s, lo) < row);
     *ordinal = lo;
-    return lo < s->m.rows && rows[lo] == row;
+    return lo < s->m.rows && segment_row(s, lo) == row;
 }
 
 bool segment__find_space(const struct segment *s, uint32_t number, uint32_t *out)
@@ -467,7 +477,7 @@ bool segment__find_space(const struct segment *s, uint32_t number, uint32_t *out
 bool segment__position_of(const struct segment *s, uint32_t i, uint32_t ordinal, uint32_t *position)
 {
     const uint32_t *positions = segment__places(s, i, SPACE_POSITIONS);
-    assert(ordinal < s->m.rows);
+    assert(ordinal < s->m.rows && s->remote == NULL);
     *position = positions == NULL ? ordinal : positions[ordinal];
     return *position < s->m.spaces[i].rows;
 }
@@ -515,10 +525,27 @@ enum element segment_element(const struct segment *s, uint32_t space)
     return segment__find_space(s, space, &i) ? s->m.spaces[i].index.element : ELEMENT_F32;
 }
 
+bool segment_has_vector(const struct segment *s, uint32_t space, uint32_t ordinal)
+{
+    uint32_t i;
+    uint32_t len;
+    if (!segment__find_space(s, space, &i)) {
+        return false;
+    }
+    if (s->remote == NULL) {
+        return vector_in(s, i, ordinal, &len) != NULL;
+    }
+    const uint64_t *present = segment__remote_space(s, i)->present;
+    return present == NULL || (present[ordinal / 64] >> (ordinal % 64) & 1) != 0;
+}
+
 const void *segment_vector(const struct segment *s, uint32_t space, uint32_t ordinal, uint32_t *len)
 {
     uint32_t i;
     *len = 0;
+    if (s->remote != NULL && segment__make_whole(&s, space, NULL) != SHOAL_OK) {
+        return NULL;
+    }
     return segment__find_space(s, space, &i) ? vector_in(s, i, ordinal, len) : NULL;
 }
 
@@ -530,6 +557,7 @@ struct packed segment_dense_vectors(const struct segment *s, uint32_t space)
 
 void segment_vectors(const struct segment *s, uint32_t ordinal, struct vectors *out)
 {
+    assert(s->remote == NULL);
     *out = (struct vectors){ .of = { NULL } };
     for (uint32_t i = 0; i < s->m.spaces_len; i++) {
         const uint32_t number = s->m.spaces[i].number;
@@ -540,6 +568,10 @@ void segment_vectors(const struct segment *s, uint32_t ordinal, struct vectors *
 enum shoal_err segment_id(const struct segment *s, uint32_t ordinal, struct point_id *out)
 {
     assert(ordinal < s->m.rows);
-    const char *key = s->parts[SEGMENT_IDS].data + (size_t)ordinal * SEGMENT_ID_LEN;
+    char room[SEGMENT_ID_LEN];
+    const char *key = segment__id_key(s, ordinal, room);
+    if (key == NULL) {
+        return SHOAL_EUNAVAILABLE; /* The request has kept the reason. */
+    }
     return point_id_from_key(key, key[0] == POINT_ID_NUM ? 9 : SEGMENT_ID_LEN, out);
 }

@@ -22,6 +22,7 @@
 #include "base/disk.h"
 #include "base/err.h"
 #include "base/point/point_id.h"
+#include "base/scope.h"
 #include "base/slice.h"
 #include "index/index.h"
 #include "index/sparse/sparse.h"
@@ -196,10 +197,13 @@ SHOAL_MUST_CHECK enum shoal_err segment_open_parts(const struct segment_manifest
                                                    struct segment **out, struct errbuf *why);
 struct segment *segment_ref(struct segment *s); /* returns s */
 void segment_unref(struct segment *s);          /* NULL is fine */
+SCOPE_POINTER(struct segment, segment_unref);
 /* Removes the file when the last reference is gone. */
 void segment_retire(struct segment *s);
 
 const struct segment_manifest *segment_info(const struct segment *s);
+/* Whether its parts lie in a store, which limits the calls below (segment_remote.h). */
+bool segment_is_remote(const struct segment *s);
 uint64_t segment_bytes(const struct segment *s);
 bool segment_needs_rebuild(const struct segment *s);
 /* Whether the index of a dense space would be faster with this codec if it were built again. */
@@ -218,6 +222,7 @@ bool segment_find(const struct segment *s, uint64_t row, uint32_t *ordinal);
 bool segment_is_of(const struct segment *s, uint32_t space, enum distance distance);
 /* The element of a space's vectors; floats when there is no such space. */
 enum element segment_element(const struct segment *s, uint32_t space);
+bool segment_has_vector(const struct segment *s, uint32_t space, uint32_t ordinal);
 /* A row's packed vector in a space, and its len as in struct vectors; NULL when it has none. Valid
  * while the segment is referenced. */
 const void *segment_vector(const struct segment *s, uint32_t space, uint32_t ordinal,
@@ -235,9 +240,10 @@ void segment_read_vector_ahead(const struct segment *s, uint32_t space, uint32_t
 /* Drops the pages of that vector from memory, if the last searches have missed some of the codes. A
  * page of codes serves many searches, and one of vectors hardly a second one. */
 void segment_yield_vector(const struct segment *s, uint32_t space, uint32_t ordinal);
-/* Whether the last searches of a space had to wait for the disk (disk_watch.h). */
+/* Whether the last searches of a space had to wait for the disk (disk_watch.h), or a store. */
 bool segment_is_on_disk(const struct segment *s, uint32_t space);
-/* Row numbers by ordinal. */
+uint64_t segment_row(const struct segment *s, uint32_t ordinal);
+/* Row numbers by ordinal. NULL for a remote segment that has all numbers of its range. */
 const uint64_t *segment_rows(const struct segment *s);
 /* Whether row numbers are missing between the first and the last one. */
 bool segment_has_gaps(const struct segment *s);

@@ -6,6 +6,7 @@
 #include "shard/segment/disk_watch.h"
 #include "shard/segment/filter_cache.h"
 #include "shard/segment/segment.h"
+#include "shard/segment/segment_remote.h"
 #include "shard/segment/segment_tenants.h"
 #include "shard/store/store.h"
 
@@ -92,6 +93,7 @@ struct segment {
     size_t map_len;
     const struct disk *disk;
     char *path;
+    struct segment_remote *remote; /* NULL: it has its parts. Else it has its rows at most */
 
     atomic_size_t refs;
     atomic_bool retired;
@@ -101,6 +103,9 @@ struct segment {
     _Atomic uint32_t first_sample;     /* recall_first_sample */
     _Atomic(struct row_map *) row_map; /* NULL until segment_row_map is called */
 };
+
+/* Returns a segment without parts, or NULL when out of memory. */
+struct segment *segment__new(const struct segment_manifest *m);
 
 /* SHOAL_ECORRUPT with the text "segment 3: vectors.0: <what>". */
 enum shoal_err segment__unfit(const struct segment *s, struct errbuf *why, const char *part,
@@ -151,6 +156,14 @@ struct index_filter segment__filter_in(const struct segment *s, uint32_t i,
 /* Turns the positions of hits into ordinals. */
 enum shoal_err segment__name_hits(const struct segment *s, uint32_t i, struct index_hit *hits,
                                   size_t n, struct errbuf *why);
+
+/* Returns the bytes of a row's id, which may lie in `room`. NULL: they could not be fetched. */
+static inline const char *segment__id_key(const struct segment *s, uint32_t ordinal,
+                                          char room[SEGMENT_ID_LEN])
+{
+    return s->remote == NULL ? s->parts[SEGMENT_IDS].data + ((size_t)ordinal * SEGMENT_ID_LEN)
+                             : segment__remote_id(s, ordinal, room);
+}
 
 /* The rows of a search, as segment__tie_order needs to know them. */
 struct segment_ties {

@@ -357,8 +357,9 @@ enum shoal_err segment_search_multi(const struct segment *s, uint32_t space, con
                                     uint32_t len, const struct index_query *q,
                                     struct index_hit *hits, size_t *n_out, struct errbuf *why)
 {
-    struct multi_search m = { .s = s, .q = q, .vectors = vectors };
     *n_out = 0;
+    TRY(segment__make_whole(&s, space, why));
+    struct multi_search m = { .s = s, .q = q, .vectors = vectors };
     if (!segment__find_space(s, space, &m.i)) {
         return SHOAL_OK;
     }

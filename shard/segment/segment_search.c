@@ -1,5 +1,7 @@
 /* Searches of a segment's dense vectors, and what they ask of the disk beforehand. */
 #include "base/mem.h"
+#include "shard/segment/remote_scan.h"
+#include "shard/segment/remote_search.h"
 #include "shard/segment/segment_file.h"
 
 #include <inttypes.h>
@@ -11,20 +13,25 @@
 
 void segment_read_id_ahead(const struct segment *s, uint32_t ordinal)
 {
-    mem_read_ahead(s->parts[SEGMENT_IDS].data + (size_t)ordinal * SEGMENT_ID_LEN, SEGMENT_ID_LEN);
+    if (s->remote == NULL) {
+        mem_read_ahead(s->parts[SEGMENT_IDS].data + (size_t)ordinal * SEGMENT_ID_LEN,
+                       SEGMENT_ID_LEN);
+    }
 }
 
 bool segment_is_on_disk(const struct segment *s, uint32_t space)
 {
     uint32_t i;
-    return segment__find_space(s, space, &i) && disk_watch_last(&s->spaces[i].vectors_watch);
+    return segment__find_space(s, space, &i) &&
+           (s->remote != NULL || disk_watch_last(&s->spaces[i].vectors_watch));
 }
 
 /* The bytes are none if the row has no dense vector in the i-th space. */
 static struct slice dense_bytes(const struct segment *s, uint32_t i, uint32_t ordinal)
 {
     uint32_t position = 0;
-    if (s->m.spaces[i].kind != VECTOR_DENSE || !segment__position_of(s, i, ordinal, &position)) {
+    if (s->remote != NULL || s->m.spaces[i].kind != VECTOR_DENSE ||
+        !segment__position_of(s, i, ordinal, &position)) {
         return (struct slice){ 0 };
     }
     return slice_make(packed_from(segment__vectors(s, i), position).at,
@@ -163,6 +170,11 @@ enum shoal_err segment_search(const struct segment *s, uint32_t space, const str
     *n_out = 0;
     if (!segment__find_space(s, space, &i)) {
         return SHOAL_OK;
+    }
+    if (s->remote != NULL) {
+        const bool estimates = q->no_rescore && !q->exact && !q->ignore_codes &&
+                               (q->distance == 0 || segment_is_of(s, space, q->distance));
+        return (estimates ? remote_search_one : remote_scan_search)(s, space, q, hits, n_out, why);
     }
     const struct segment_ties ties = { s, segment__places(s, i, SPACE_ORDINALS) };
     inner.ties = segment__tie_order(&ties);

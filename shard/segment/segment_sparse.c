@@ -71,7 +71,7 @@ uint64_t segment_sparse_terms(const struct segment *s, uint32_t space, const uin
                               size_t len, uint64_t *counts)
 {
     uint32_t i;
-    if (!segment__find_space(s, space, &i)) {
+    if (segment__make_whole(&s, space, NULL) != SHOAL_OK || !segment__find_space(s, space, &i)) {
         return 0;
     }
     const struct open_space *of = &s->spaces[i];
@@ -92,6 +92,7 @@ enum shoal_err segment_search_sparse(const struct segment *s, uint32_t space,
     struct sparse_query inner = *q;
     struct index_filter filter;
     *n_out = 0;
+    TRY(segment__make_whole(&s, space, why));
     if (!segment__find_space(s, space, &i)) {
         return SHOAL_OK;
     }

@@ -4,6 +4,8 @@
 #include "base/hash.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/order.h"
+#include "shard/segment/word_remote.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -48,16 +50,21 @@ void word_files_path(const struct word_files *files, uint64_t file, char path[DI
 
 /* --- life ------------------------------------------------------------------------------------- */
 
+bool word_head_is_valid(const struct word_head *h, size_t len)
+{
+    return memcmp(h->magic, WORD_MAGIC, sizeof(h->magic)) == 0 &&
+           (h->version == WORD_VERSION || h->version == WORD_VERSION_POSITIONS) &&
+           h->bytes == len && len % sizeof(uint32_t) == 0 && h->slots > 0 &&
+           h->slots <= ROWS_BLOCK && h->buckets > 0 && entries_begin(h) + directory_bytes(h) <= len;
+}
+
 static enum shoal_err wrap(const char *bytes, size_t len, bool is_file, struct word_segment **out,
                            struct errbuf *why)
 {
     struct word_head h = { .version = 0 };
     memcpy(&h, bytes, len < sizeof(h) ? 0 : sizeof(h));
     *out = NULL;
-    if (memcmp(h.magic, WORD_MAGIC, sizeof(h.magic)) != 0 ||
-        (h.version != WORD_VERSION && h.version != WORD_VERSION_POSITIONS) || h.bytes != len ||
-        len % sizeof(uint32_t) != 0 || h.slots == 0 || h.slots > ROWS_BLOCK || h.buckets == 0 ||
-        entries_begin(&h) + directory_bytes(&h) > len) {
+    if (!word_head_is_valid(&h, len)) {
         return err_set(why, SHOAL_ECORRUPT, "the head of a word segment is damaged");
     }
     struct word_segment *s = mem_calloc(1, sizeof(*s) + (is_file ? h.buckets : 0));
@@ -193,6 +200,27 @@ static bool positions_ascend(struct word_positions p)
     return faults == 0;
 }
 
+bool word_entry_check_groups(struct word_entry *e, size_t end)
+{
+    struct word_group g;
+    if (e->rows_at > end) {
+        return false;
+    }
+    for (uint32_t times = 0; word_entry_next(e, &g); times = (uint32_t)g.times) {
+        if (e->rows_at > end || (uint32_t)g.times <= times || !group_is_valid(&g.rows)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* Their number may be read from behind the end, where a segment has its directory. */
+bool word_entry_check_positions(const struct word_segment *s, struct word_entry *e, size_t end)
+{
+    const struct word_positions positions = word_entry_finish(s, e);
+    return e->rows_at <= end && positions_ascend(positions);
+}
+
 static bool bucket_is_valid(const struct word_segment *s, uint32_t bucket)
 {
     const size_t end = s->directory[bucket + 1].begin;
@@ -203,19 +231,8 @@ static bool bucket_is_valid(const struct word_segment *s, uint32_t bucket)
     }
     for (uint64_t last = WORD_CODE_FIRST - 1; at + WORD_ENTRY_HEAD <= end;) {
         struct word_entry e = word_segment_entry(s, at);
-        struct word_group g;
         if (e.code <= last || word_bucket_of(e.code, s->head.buckets) != bucket ||
-            e.rows_at > end) {
-            return false;
-        }
-        for (uint32_t times = 0; word_entry_next(&e, &g); times = (uint32_t)g.times) {
-            if (e.rows_at > end || (uint32_t)g.times <= times || !group_is_valid(&g.rows)) {
-                return false;
-            }
-        }
-        /* Their number may be read from the directory, but not from behind it. */
-        const struct word_positions positions = word_entry_finish(s, &e);
-        if (e.rows_at > end || !positions_ascend(positions)) {
+            !word_entry_check_groups(&e, end) || !word_entry_check_positions(s, &e, end)) {
             return false;
         }
         last = e.code;
@@ -272,16 +289,21 @@ bool word_segment_check(struct word_segment *s)
 
 /* --- reading ---------------------------------------------------------------------------------- */
 
-struct word_entry word_segment_entry(const struct word_segment *s, size_t at)
+struct word_entry word_entry_at(const char *base, size_t at)
 {
-    const uint16_t *head = (const void *)(s->bytes + at);
+    const uint16_t *head = (const void *)(base + at);
     const size_t groups_at = at + WORD_ENTRY_HEAD + head[3] + head[3] % 2;
     return (struct word_entry){ .code = bytes_get_le64(head) << 16,
-                                .word = slice_make(s->bytes + at + WORD_ENTRY_HEAD, head[3]),
+                                .word = slice_make(base + at + WORD_ENTRY_HEAD, head[3]),
                                 .groups_len = head[4],
-                                .base = s->bytes,
+                                .base = base,
                                 .head_at = groups_at,
                                 .rows_at = groups_at + (size_t)head[4] * WORD_GROUP_HEAD };
+}
+
+struct word_entry word_segment_entry(const struct word_segment *s, size_t at)
+{
+    return word_entry_at(s->bytes, at);
 }
 
 struct word_positions word_entry_finish(const struct word_segment *s, struct word_entry *e)
@@ -292,7 +314,7 @@ struct word_positions word_entry_finish(const struct word_segment *s, struct wor
         return (struct word_positions){ NULL, 0 };
     }
     const size_t at = e->rows_at + e->rows_at % sizeof(uint32_t);
-    const uint32_t *len = (const void *)(s->bytes + at);
+    const uint32_t *len = (const void *)(e->base + at);
     e->rows_at = at + (1 + (size_t)*len) * sizeof(*len);
     return (struct word_positions){ len + 1, *len };
 }
@@ -333,12 +355,27 @@ static bool step(const struct word_segment *s, struct word_probe *p, struct word
     return p->at < p->end;
 }
 
+static struct word_entry find_in_excerpt(const struct word_segment *s, uint64_t code)
+{
+    size_t at = 0;
+    LOWER_BOUND(at, s->excerpt_len, s->excerpt[at].code < code);
+    assert(at < s->excerpt_len && s->excerpt[at].code == code);
+    return s->excerpt[at];
+}
+
 /* Each step of a probe waits for memory, so the probes take turns and their waits overlap. */
 static bool find_some(struct word_segment *s, const uint64_t *codes, uint32_t len,
                       struct word_entry *out)
 {
     struct word_probe probes[PROBES_MAX];
     uint32_t open = 0;
+    assert(s->remote == NULL);
+    if (s->excerpt != NULL) {
+        for (uint32_t i = 0; i < len; i++) {
+            out[i] = find_in_excerpt(s, codes[i]);
+        }
+        return true;
+    }
     for (uint32_t i = 0; i < len; i++) {
         __builtin_prefetch(&s->directory[word_bucket_of(codes[i], s->head.buckets)]);
     }
@@ -399,6 +436,10 @@ static void count_rows(const struct word_segment *s, const struct rows_block *ro
 void word_segment_count(struct word_segment *s, const struct rows_block *rows, uint64_t *texts,
                         uint64_t *tokens)
 {
+    if (s->remote != NULL) {
+        word_remote_count(s->remote, texts, tokens);
+        return;
+    }
     if (!rows->dense) {
         count_rows(s, rows, texts, tokens);
         return;

@@ -97,6 +97,11 @@ struct word_segment {
     bool has_long_rows;             /* It has positions, and rows over WORD_POSITIONS_LENGTH_MAX. */
     uint64_t file;                  /* the checksum that names it; 0: it is in memory */
     const struct word_files *files; /* NULL if it is in memory, or borrowed */
+    /* Of a sealed shard (word_remote.h). With the first it has only its head. With the second it is
+     * an excerpt, which has only these entries, ascending by code. */
+    const struct word_remote *remote;
+    const struct word_entry *excerpt;
+    size_t excerpt_len;
     struct word_totals totals[WORD_TOTALS_MAX]; /* by hash */
     atomic_size_t refs;
     atomic_bool is_damaged;
@@ -153,6 +158,15 @@ bool word_segment_find_all(struct word_segment *s, const uint64_t *codes, size_t
 /* The entry at an offset of a checked segment. Entries lie between the directory's first and last
  * `begin`. */
 struct word_entry word_segment_entry(const struct word_segment *s, size_t at);
+/* The same in a copy of some bytes, which lie as far from a multiple of 8 as in the segment. */
+struct word_entry word_entry_at(const char *base, size_t at);
+/* These check an entry that begins WORD_ENTRY_HEAD bytes or more before `end`, and advance it as
+ * word_entry_finish does: first its groups, then its positions. They may read 8 bytes beyond `end`.
+ */
+bool word_entry_check_groups(struct word_entry *e, size_t end);
+bool word_entry_check_positions(const struct word_segment *s, struct word_entry *e, size_t end);
+/* Whether a segment of `len` bytes can have this head. */
+bool word_head_is_valid(const struct word_head *h, size_t len);
 /* Skips the groups that are left, and returns the positions, if the segment has any. Afterwards
  * e->rows_at is the offset of the next entry. */
 struct word_positions word_entry_finish(const struct word_segment *s, struct word_entry *e);

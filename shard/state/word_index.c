@@ -7,6 +7,7 @@
 #include "base/work.h"
 #include "shard/field/text_words.h"
 #include "shard/segment/word_phrase.h"
+#include "shard/segment/word_remote.h"
 #include "shard/state/field_keys.h"
 
 #include <inttypes.h>
@@ -303,20 +304,18 @@ static bool add_word(uint64_t *words, const struct word_part *part, struct slice
     return true;
 }
 
-static enum shoal_err rows_with(const struct postings *p, uint32_t field, struct slice word,
-                                bool with_doubts, struct rows *out, bool *is_exact,
-                                struct errbuf *why)
+static enum shoal_err rows_with(const struct postings *p, const struct word_view *v,
+                                struct slice word, bool with_doubts, struct rows *out,
+                                bool *is_exact, struct errbuf *why)
 {
-    const size_t first = word_parts_find(p->words, field, 0);
-    const size_t end = word_parts_find(p->words, field + 1, 0);
-    struct rows_block *blocks = arena_array(p->arena, end - first, sizeof(*blocks));
+    struct rows_block *blocks = arena_array(p->arena, v->len, sizeof(*blocks));
     uint64_t words[ROWS_WORDS] = { 0 };
     bool has_rows = false;
     *out = (struct rows){ .blocks = blocks };
-    for (size_t i = first; blocks != NULL && i < end; i++) {
-        const struct word_part *part = &p->words->items[i];
+    for (size_t i = 0; blocks != NULL && i < v->len; i++) {
+        const struct word_part *part = &v->parts[i];
         has_rows = add_word(words, part, word, with_doubts, is_exact) || has_rows;
-        if (!has_rows || (i + 1 < end && part[1].block == part->block)) {
+        if (!has_rows || (i + 1 < v->len && part[1].block == part->block)) {
             continue;
         }
         if (rows_block_copy(p->arena, part->block, words, &blocks[out->len]) != SHOAL_OK) {
@@ -326,7 +325,7 @@ static enum shoal_err rows_with(const struct postings *p, uint32_t field, struct
         memset(words, 0, sizeof(words));
         has_rows = false;
     }
-    (void)work_spend(FIND_STEPS * (end - first) + ROWS_WORDS * out->len);
+    (void)work_spend(FIND_STEPS * v->len + ROWS_WORDS * out->len);
     return blocks == NULL ? no_memory(why) : work_status(why);
 }
 
@@ -334,10 +333,12 @@ enum shoal_err word_index_rows(const struct postings *p, uint32_t field, struct 
                                struct rows *sure, struct rows *maybe, bool *is_exact,
                                struct errbuf *why)
 {
+    SCOPED(word_view_release) struct word_view v = { .len = 0 };
+    TRY(word_view_open(p->words, field, &(struct word_ask){ .words = &word, .len = 1 }, &v, why));
     *is_exact = true;
-    const enum shoal_err rc = rows_with(p, field, word, false, sure, is_exact, why);
+    const enum shoal_err rc = rows_with(p, &v, word, false, sure, is_exact, why);
     *maybe = *sure;
-    return rc != SHOAL_OK || *is_exact ? rc : rows_with(p, field, word, true, maybe, is_exact, why);
+    return rc != SHOAL_OK || *is_exact ? rc : rows_with(p, &v, word, true, maybe, is_exact, why);
 }
 
 enum shoal_err word_index_phrase(const struct postings *p, uint32_t field,
@@ -348,9 +349,11 @@ enum shoal_err word_index_phrase(const struct postings *p, uint32_t field,
     struct rows_union left = { .arena = p->arena };
     const struct word_phrase phrase = { words, len,
                                         arena_array(p->arena, len, sizeof(*phrase.lists)) };
-    const size_t end = word_parts_find(p->words, field + 1, 0);
-    for (size_t i = word_parts_find(p->words, field, 0); i < end; i++) {
-        const struct word_part *part = &p->words->items[i];
+    const struct word_ask ask = { .words = words, .len = len, .with_positions = true };
+    SCOPED(word_view_release) struct word_view v = { .len = 0 };
+    TRY(word_view_open(p->words, field, &ask, &v, why));
+    for (size_t i = 0; i < v.len; i++) {
+        const struct word_part *part = &v.parts[i];
         const struct rows_block all = word_part_rows(part);
         uint64_t *found_bits = rows_union_words(&found, part->block);
         uint64_t *left_bits = rows_union_words(&left, part->block);
@@ -369,19 +372,22 @@ enum shoal_err word_index_phrase(const struct postings *p, uint32_t field,
 
 /* --- ranking ---------------------------------------------------------------------------------- */
 
+SCOPE_POINTER(struct word_segment, word_segment_unref);
+
 /* More allowed rows of a block become a bitmap, since each posting is looked up in them. */
 #define LISTED_ROWS_MAX 64U
 
 enum shoal_err word_index_each(const struct word_index *x, const struct word_query *q,
                                word_match_fn *each, void *arg, struct errbuf *why)
 {
-    const struct word_parts *parts = &x->g->words;
     const uint32_t field = x->fields->items->number;
-    const size_t end = word_parts_find(parts, field + 1, 0);
+    const struct word_ask ask = { .codes = q->codes, .len = q->len, .ranked = q->allowed };
+    SCOPED(word_view_release) struct word_view v = { .len = 0 };
+    TRY(word_view_open(&x->g->words, field, &ask, &v, why));
     struct word_entry *entries = arena_array(q->arena, q->len, sizeof(*entries));
-    enum shoal_err rc = entries == NULL ? no_memory(why) : SHOAL_OK;
-    for (size_t i = word_parts_find(parts, field, 0); i < end && rc == SHOAL_OK; i++) {
-        const struct word_part *part = &parts->items[i];
+    TRY(entries == NULL ? no_memory(why) : SHOAL_OK);
+    for (size_t i = 0; i < v.len; i++) {
+        const struct word_part *part = &v.parts[i];
         struct rows_block allowed = rows_block_of(q->allowed, part->block);
         uint64_t words[ROWS_WORDS];
         if (!allowed.dense && allowed.len > LISTED_ROWS_MAX) {
@@ -391,7 +397,7 @@ enum shoal_err word_index_each(const struct word_index *x, const struct word_que
         }
         const struct rows_block own = word_part_rows(part);
         struct rows both = { &own, allowed.len > 0, false };
-        struct word_segment *made = NULL;
+        SCOPED(word_segment_unref) struct word_segment *made = NULL;
         if (allowed.len > 0 && allowed.len < ROWS_BLOCK &&
             rows_and(q->arena, &both, &(struct rows){ &allowed, 1, false }, &both) != SHOAL_OK) {
             return no_memory(why);
@@ -403,20 +409,16 @@ enum shoal_err word_index_each(const struct word_index *x, const struct word_que
                                     *both.blocks, entries };
         if (word_part_is_pending(part) ||
             !word_segment_find_all(part->segment, q->codes, q->len, entries)) {
-            rc = read_rows((struct word_reading){ .x = x, .only = q, .why = why }, field,
-                           &match.rows, &made);
-            if (rc != SHOAL_OK) {
-                return rc;
-            }
+            TRY(read_rows((struct word_reading){ .x = x, .only = q, .why = why }, field,
+                          &match.rows, &made));
             /* Only files are found damaged. */
             (void)word_segment_find_all(made, q->codes, q->len, entries);
             match.segment = made;
             match.whole = NULL;
         }
-        rc = work_spend(FIND_STEPS * q->len) ? each(arg, &match, why) : work_status(why);
-        word_segment_unref(made);
+        TRY(work_spend(FIND_STEPS * q->len) ? each(arg, &match, why) : work_status(why));
     }
-    return rc;
+    return SHOAL_OK;
 }
 
 /* --- verifying -------------------------------------------------------------------------------- */

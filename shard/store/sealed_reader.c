@@ -194,6 +194,13 @@ enum shoal_err sealed_request_fail(enum shoal_err rc, const struct errbuf *why)
     return rc;
 }
 
+enum shoal_err sealed_request_status(struct errbuf *why)
+{
+    return request_failure != NULL && request_failure->code != SHOAL_OK
+               ? err_pass(why, request_failure)
+               : SHOAL_OK;
+}
+
 enum shoal_err sealed_request_end(struct sealed_reader *r, enum shoal_err rc, struct errbuf *why)
 {
     const struct errbuf *failure = TAKE(request_failure);

@@ -58,5 +58,7 @@ void sealed_request_begin(struct errbuf *failure);
 enum shoal_err sealed_request_end(struct sealed_reader *r, enum shoal_err rc, struct errbuf *why);
 /* Keeps another error in the same way, for code that cannot return one. It returns `rc`. */
 enum shoal_err sealed_request_fail(enum shoal_err rc, const struct errbuf *why);
+/* Returns the failure that is kept so far, if there is one. */
+SHOAL_MUST_CHECK enum shoal_err sealed_request_status(struct errbuf *why);
 
 #endif

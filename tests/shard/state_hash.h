@@ -22,7 +22,7 @@ static inline enum shoal_err state_hash_point(const struct shard_view *v,
     memcpy(head + POINT_ID_KEY_MAX, &seen->point.version, sizeof(seen->point.version));
     *hash = hash64_seeded(head, sizeof(head), *hash);
     arena_init(&arena, SIZE_MAX);
-    const enum shoal_err rc = generation_take_vectors(v->g, &place, &arena, &vectors);
+    const enum shoal_err rc = generation_take_vectors(v->g, &place, SPACES_ALL, &arena, &vectors);
     for (uint32_t i = 0; i < v->g->schema.spaces_len && rc == SHOAL_OK; i++) {
         const size_t len = schema_packed_bytes(&v->g->schema, &vectors, i);
         *hash = hash64_seeded(vectors.of[i], len, *hash);
