@@ -238,17 +238,21 @@ static void expire(struct call *call, enum problem_kind kind, uint64_t age_ns)
     problems_sweep(call_directory(call), kind, now_ns > age_ns ? now_ns - age_ns : 0);
 }
 
-static enum shoal_err check_all(struct call *call, const struct catalog_map *m, uint64_t retry_ns,
-                                struct cluster_view *v)
+/* Sleepers may be many. A lost one makes the backups fail, so a round of the monitor passes over
+ * them while there is no problem. */
+static enum shoal_err check_all(struct call *call, const struct catalog_map *m, bool is_round,
+                                uint64_t retry_ns, struct cluster_view *v)
 {
     struct problem_list known;
     size_t shortfalls = 0;
     char cause[64];
     TRY(check_nodes(call, m, v, &known));
-    for (size_t i = 0; i < m->collections_len; i++) {
-        if (!catalog_is_pending(m->collections[i])) {
-            check_collection(call, v, known, m->collections[i]);
-            shortfalls += cluster_view_count_shortfalls(v, m->collections[i]);
+    const bool skips_sleepers = is_round && known.len == 0;
+    for (size_t i = 0; i < (skips_sleepers ? m->active_len : m->collections_len); i++) {
+        const struct catalog_collection *c = m->collections[skips_sleepers ? m->active[i] : i];
+        if (!catalog_is_pending(c)) {
+            check_collection(call, v, known, c);
+            shortfalls += cluster_view_count_shortfalls(v, c);
         }
     }
     (void)snprintf(cause, sizeof(cause), "%zu %s too few replicas", shortfalls,
@@ -269,7 +273,7 @@ enum shoal_err health_survey(struct call *call, bool retries, struct cluster_vie
                              struct problem_list *out)
 {
     const struct catalog_map *m = call_map(call);
-    return m != NULL && check_all(call, m, retries ? RETRY_ASKED_NS : 0, view) == SHOAL_OK
+    return m != NULL && check_all(call, m, false, retries ? RETRY_ASKED_NS : 0, view) == SHOAL_OK
                ? problems_list(call_directory(call), call->arena, out)
                : SHOAL_ENOMEM;
 }
@@ -283,10 +287,11 @@ static enum shoal_err monitor(void *arg, struct errbuf *why)
     struct cluster_view view;
     (void)why;
     service_begin(s, &call, NULL, &arena, UINT64_MAX);
-    TRY(check_all(&call, m, RETRY_NS, &view));
-    for (size_t i = 0; i < m->collections_len; i++) {
-        if (!catalog_is_pending(m->collections[i]) && unfinished_copy_check(s, m->collections[i])) {
-            unfinished_copy_collect(s, m->collections[i]);
+    TRY(check_all(&call, m, true, RETRY_NS, &view));
+    for (size_t i = 0; i < m->active_len; i++) {
+        const struct catalog_collection *c = m->collections[m->active[i]];
+        if (!catalog_is_pending(c) && unfinished_copy_check(s, c)) {
+            unfinished_copy_collect(s, c);
         }
     }
     return SHOAL_OK;

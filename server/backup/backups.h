@@ -39,8 +39,8 @@ struct backups;
 
 #define BACKUP_NAME_MAX 40
 #define BACKUP_STORES_MAX 8
-/* Bytes of an arena for the lists of one store. */
-#define BACKUP_ARENA_MAX (64u << 20)
+/* Bytes of an arena for the lists of one store, which may have CATALOG_SLEEPERS_MAX sleepers. */
+#define BACKUP_ARENA_MAX (512u << 20)
 /* The name of a sleep_copy is this, and its object in 16 hexadecimal digits. */
 #define SLEEP_COPY_PREFIX "sleep-"
 /* An operator gets this advice while the cluster's backups are detached. */

@@ -118,6 +118,34 @@ static const struct json_key option_keys[] = {
 static const struct json_type options_type = { JSON_OBJECT_TYPE(struct space_options,
                                                                 option_keys) };
 
+static bool names_index(const void *options)
+{
+    return ((const struct space_options *)options)->index != INDEX_AUTO;
+}
+
+static bool names_codec(const void *options)
+{
+    return ((const struct space_options *)options)->codec != INDEX_CODEC_AUTO;
+}
+
+#define BRIEF_OPTION(member) JSON_FIELD_OPT(#member, struct space_options, member)
+static const struct json_key brief_option_keys[] = {
+    { JSON_FIELD_AS("index", struct space_options, index, index_type), .if_empty = JSON_LEFT_OUT,
+      .is_there = names_index },
+    { BRIEF_OPTION(m) },
+    { BRIEF_OPTION(ef_construction) },
+    { BRIEF_OPTION(tenant_m) },
+    { BRIEF_OPTION(nlist) },
+    { JSON_FIELD_AS("codec", struct space_options, codec, codec_type), .if_empty = JSON_LEFT_OUT,
+      .is_there = names_codec },
+    { BRIEF_OPTION(ef) },
+    { BRIEF_OPTION(nprobe) },
+    { BRIEF_OPTION(recall_target), .take = take_share },
+    { BRIEF_OPTION(idf) },
+};
+static const struct json_type brief_options_type = { JSON_OBJECT_TYPE(struct space_options,
+                                                                      brief_option_keys) };
+
 /* Each element has the members of a space and those of its options. */
 static void write_spaces(struct json_writer *w, const void *shape)
 {
@@ -126,7 +154,8 @@ static void write_spaces(struct json_writer *w, const void *shape)
     for (uint32_t i = 0; i < s->schema.spaces_len; i++) {
         json_begin_object(w);
         space_print(w, &s->schema.spaces[i]);
-        json_type_write_members(w, &options_type, &s->options.spaces[i]);
+        json_type_write_members(w, s->is_brief ? &brief_options_type : &options_type,
+                                &s->options.spaces[i]);
         json_end_object(w);
     }
     json_end_array(w);
@@ -141,7 +170,10 @@ static enum shoal_err take_spaces(struct json_reader *r, struct json_value v, vo
     }
     for (struct json_iter it = json_iter(v); json_next(&it, NULL, &v); s->schema.spaces_len++) {
         struct space *space = &s->schema.spaces[s->schema.spaces_len];
-        TRY(json_decode(&options_type, v, NULL, &s->options.spaces[s->schema.spaces_len], r->why));
+        struct space_options *options = &s->options.spaces[s->schema.spaces_len];
+        *options = (struct space_options){ .index = INDEX_AUTO, .codec = INDEX_CODEC_AUTO };
+        TRY(json_decode(s->is_brief ? &brief_options_type : &options_type, v, NULL, options,
+                        r->why));
         if (!space_parse(v, space) ||
             (!space_is_gone(space) &&
              schema_find(&s->schema, slice_from_str(space->name), &other))) {
@@ -161,6 +193,25 @@ static const struct json_key shape_keys[] = {
     { JSON_FIELD_BY("spaces", spaces_type), .required = true },
 };
 const struct json_type catalog_shape_type = { JSON_OBJECT_TYPE(struct catalog_shape, shape_keys) };
+
+static const struct json_key brief_shape_keys[] = {
+    { JSON_FIELD_OPT("schema_version", struct catalog_shape, schema.version) },
+    { JSON_FIELD_OPT("seal_rows", struct catalog_shape, options.seal_rows) },
+    { JSON_FIELD_OPT("index_kb", struct catalog_shape, options.index_kb) },
+    { JSON_FIELD_OPT("build_threads", struct catalog_shape, options.build_threads) },
+    { JSON_FIELD_BY("brief", spaces_type), .required = true },
+};
+const struct json_type catalog_brief_shape_type = { JSON_OBJECT_TYPE(struct catalog_shape,
+                                                                     brief_shape_keys) };
+
+enum shoal_err catalog_take_stored_shape(struct json_reader *r, struct json_value v,
+                                         void *shape_out)
+{
+    struct catalog_shape *s = shape_out;
+    s->is_brief = json_get(v, "brief", &(struct json_value){ 0 });
+    return json_decode(s->is_brief ? &catalog_brief_shape_type : &catalog_shape_type, v, NULL, s,
+                       r->why);
+}
 
 enum shoal_err catalog_take_shape(struct json_reader *r, struct json_value v, void *shape_out)
 {

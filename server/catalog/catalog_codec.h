@@ -47,9 +47,14 @@ struct catalog_shape {
     struct schema schema;
     struct shard_options options;
     bool is_sound; /* A shape that does not fit is read without an error, and lacks this. */
+    bool is_brief;
 };
 extern const struct json_type catalog_shape_type;
 json_take_fn catalog_take_shape;
+/* A collection that sleeps in sealed shards has a brief one, which leaves defaults out, so that
+ * more of them fit the map. The taker reads both kinds, and refuses one that does not fit. */
+extern const struct json_type catalog_brief_shape_type;
+json_take_fn catalog_take_stored_shape;
 /* The members of a shape, among those of the object. */
 #define CATALOG_SHAPE_FIELD(s, member) \
     JSON_FIELD_AS(NULL, s, member, catalog_shape_type), .take = catalog_take_shape

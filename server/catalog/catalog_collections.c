@@ -100,6 +100,7 @@ static bool is_pending_name(struct slice name)
 static enum shoal_err check_room(const struct catalog_map *m, bool wakes, struct errbuf *why)
 {
     const size_t most = CATALOG_COLLECTIONS_MAX + (wakes ? CATALOG_WAKING_MAX : 0u);
+    TRY(wakes ? SHOAL_OK : catalog_map_check_reserve(m, why));
     if (m->collections_len < most) {
         return SHOAL_OK;
     }

@@ -118,10 +118,23 @@ static const struct json_key sleep_keys[] = {
 static const struct json_type sleep_type = { JSON_OBJECT_TYPE(struct stored_collection,
                                                               sleep_keys) };
 
+static bool has_brief_shape(const void *stored)
+{
+    return ((const struct stored_collection *)stored)->shape.is_brief;
+}
+
+static bool has_whole_shape(const void *stored)
+{
+    return !has_brief_shape(stored);
+}
+
 static const struct json_key collection_keys[] = {
     { REQUIRED(stored_collection, name) },
     { REQUIRED(stored_collection, revision) },
-    { JSON_FIELD_AS(NULL, struct stored_collection, shape, catalog_shape_type) },
+    { JSON_FIELD_AS(NULL, struct stored_collection, shape, catalog_shape_type),
+      .take = catalog_take_stored_shape, .if_empty = JSON_LEFT_OUT, .is_there = has_whole_shape },
+    { JSON_FIELD_AS(NULL, struct stored_collection, shape, catalog_brief_shape_type),
+      .take = json_take_seen, .if_empty = JSON_LEFT_OUT, .is_there = has_brief_shape },
     { JSON_FIELD_LIST("shards", struct stored_collection, shards, shards_len, shard_type),
       .take = catalog_take_list, .required = true, .max = COLLECTION_SHARDS_MAX },
     { REQUIRED(stored_collection, keyed) },
@@ -179,7 +192,7 @@ static enum shoal_err print_collection(struct json_writer *w, const struct catal
     const struct stored_collection stored = {
         .name = slice_from_str(c->name),
         .revision = c->revision,
-        .shape = { .schema = c->schema, .options = c->options },
+        .shape = { .schema = c->schema, .options = c->options, .is_brief = c->sleep.is_sealed },
         .shards = c->shards,
         .shards_len = c->shards_len,
         .keyed = c->keyed,

@@ -17,11 +17,14 @@
 #include "server/catalog/catalog_ledger.h"
 #include "server/catalog/catalog_records.h"
 #include "server/catalog/catalog_tenants.h"
+#include "server/catalog/cluster_version.h"
 #include "server/catalog/refusals.h"
 #include "server/catalog/settings_member.h"
 
 #include <assert.h>
 #include <string.h>
+
+#define WAKING_RESERVE_BYTES (3u << 20)
 
 void catalog_collection_ref(struct catalog_collection *c)
 {
@@ -425,6 +428,15 @@ size_t catalog_map_count_awake(const struct catalog_map *m)
         count += !catalog_is_asleep(m->collections[m->active[i]]);
     }
     return count;
+}
+
+enum shoal_err catalog_map_check_reserve(const struct catalog_map *m, struct errbuf *why)
+{
+    return m->cluster_version < CLUSTER_0_7 || m->text_len < CATALOG_TEXT_MAX - WAKING_RESERVE_BYTES
+               ? SHOAL_OK
+               : err_set(why, SHOAL_EFULL,
+                         "the catalog has no room for the settings of another collection: delete "
+                         "collections, or some of their metadata");
 }
 
 enum shoal_err catalog_map_copy(const struct catalog_map *m, struct catalog_map **out)

@@ -69,6 +69,10 @@ enum shoal_err catalog_map_install(struct catalog_map *m, size_t pending, struct
 SHOAL_MUST_CHECK enum shoal_err catalog_map_copy_collections(struct catalog_map *m,
                                                              const struct catalog_map *from);
 size_t catalog_map_count_awake(const struct catalog_map *m);
+/* Refuses a further collection with SHOAL_EFULL when the map is nearly as long as it may be. Those
+ * that wake get longer, and need the rest. */
+SHOAL_MUST_CHECK enum shoal_err catalog_map_check_reserve(const struct catalog_map *m,
+                                                          struct errbuf *why);
 void catalog_map_remove_node(struct catalog_map *m, size_t at);
 void catalog_map_remove_collection(struct catalog_map *m, size_t at);
 

@@ -157,7 +157,8 @@ enum shoal_err catalog_sleep_forget(struct catalog_map *m, struct catalog_comman
 static const struct json_key adopted_keys[] = {
     { JSON_FIELD("name", struct catalog_command, name), .required = true },
     { JSON_FIELD("keyed", struct catalog_command, keyed), .required = true },
-    { JSON_FIELD_AS(NULL, struct catalog_command, shape, catalog_shape_type) },
+    { JSON_FIELD_AS(NULL, struct catalog_command, shape, catalog_shape_type),
+      .take = catalog_take_stored_shape },
 };
 static const struct json_type adopted_type = { JSON_OBJECT_TYPE(struct catalog_command,
                                                                 adopted_keys) };
@@ -174,6 +175,7 @@ enum shoal_err catalog_sleep_adopt(struct catalog_map *m, struct catalog_command
         return refuse_collection_taken(why, cmd->name);
     }
     TRY(check_beds(m, why));
+    TRY(catalog_map_check_reserve(m, why));
     if (m->cluster_version < CLUSTER_0_7 && m->collections_len >= CATALOG_COLLECTIONS_MAX) {
         return err_set(why, SHOAL_EFULL, "there are %d collections already; delete one first",
                        CATALOG_COLLECTIONS_MAX);

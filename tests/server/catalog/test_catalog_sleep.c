@@ -112,6 +112,37 @@ static void test_a_sleeper_leaves_room_for_one_that_is_awake(void **state)
     assert_int_equal(f->map->active_len, CATALOG_COLLECTIONS_MAX);
 }
 
+static void test_the_last_of_the_map_is_kept_for_waking(void **state)
+{
+    struct fixture *f = *state;
+    fall_asleep(f);
+    f->map->cluster_version = CLUSTER_0_7;
+    f->map->text_len = CATALOG_TEXT_MAX - (1u << 20);
+    assert_int_equal(create(f, "more"), SHOAL_EFULL);
+    assert_int_equal(wake(f, get(f, "s")->shards[0].id, 1), SHOAL_OK);
+}
+
+static void test_a_sleeper_is_printed_briefly_and_keeps_its_options(void **state)
+{
+    struct fixture *f = *state;
+    SCOPED(catalog_map_unref) struct catalog_map *parsed = NULL;
+    SCOPED(buf_release) struct buf text = buf_make(CATALOG_TEXT_MAX);
+    struct catalog_create c = a_collection("s");
+    c.options.spaces[0] = (struct space_options){
+        .index = INDEX_AUTO, .codec = INDEX_CODEC_AUTO, .m = 24, .recall_target = 0.5F
+    };
+    assert_int_equal(run(f, catalog_command_create(fresh(), &c)), SHOAL_OK);
+    assert_int_equal(run(f, catalog_command_close(fresh(), NAME, get(f, "s")->revision, 7)),
+                     SHOAL_OK);
+    assert_int_equal(run(f, catalog_command_sleep(fresh(), NAME, f->value, 5, SUM)), SHOAL_OK);
+    assert_null(strstr(get(f, "s")->text, "nprobe"));
+    assert_int_equal(catalog_map_print(f->map, &text), SHOAL_OK);
+    assert_int_equal(catalog_map_parse(buf_slice(&text), &parsed, NULL), SHOAL_OK);
+    const struct space_options *o = &catalog_map_find(parsed, NAME)->options.spaces[0];
+    assert_true(o->index == INDEX_AUTO && o->codec == INDEX_CODEC_AUTO && o->m == 24);
+    assert_float_equal(o->recall_target, 0.5, 0);
+}
+
 /* Brings another process's map up to date, and returns the length of the text for that. */
 static size_t tell(const struct catalog_map *m, const struct catalog_map *told,
                    struct catalog_map **theirs)
@@ -197,6 +228,8 @@ int main(void)
         CASE(test_an_adopted_collection_sleeps_from_the_start_and_wakes),
         CASE(test_the_snapshot_stays_until_there_are_replicas),
         CASE(test_it_wakes_in_a_full_catalog),
+        CASE(test_the_last_of_the_map_is_kept_for_waking),
+        CASE(test_a_sleeper_is_printed_briefly_and_keeps_its_options),
         CASE(test_a_sleeper_leaves_room_for_one_that_is_awake),
         CASE(test_a_change_neither_touches_nor_sends_the_other_sleepers),
     };
