@@ -49,22 +49,23 @@ def multiply(template: Path, store: Path, count: int) -> None:
     (store / "sleeping.json").write_text(json.dumps(index))
 
 
-def median_ms(server: Server, method: str, paths: list[str], body: dict[str, object]) -> float:
+def times_ms(server: Server, method: str, paths: list[str], body: dict[str, object]) -> str:
+    """The least time tells the most on a machine that has other work."""
     times = []
     for path in paths:
         begin = time.perf_counter()
         server.call(method, path, body)
         times.append((time.perf_counter() - begin) * 1e3)
-    return round(statistics.median(times), 1)
+    return f"least {min(times):.1f}, median {statistics.median(times):.1f}"
 
 
-def measure(program: Path, folder: Path, count: int, has_gateway: bool) -> dict[str, float]:
+def measure(program: Path, folder: Path, count: int, has_gateway: bool) -> dict[str, object]:
     options = ("--backup-to", folder / "store")
     names = [f"customer-{i * count // (2 * SAMPLES)}" for i in range(2 * SAMPLES)]
     with contextlib.ExitStack() as running:
         home = running.enter_context(Server(program, folder / "home", options=options))
         begin = time.perf_counter()
-        home.call("POST", "/v1/snapshots/latest/restore", {}, timeout_s=3600)
+        home.call("POST", "/v1/snapshots/latest/restore?timeout=3600", {}, timeout_s=3600)
         adopt_s = time.perf_counter() - begin
         front = home if not has_gateway else running.enter_context(Server(
             program, folder / "gateway", "gateway",
@@ -72,12 +73,12 @@ def measure(program: Path, folder: Path, count: int, has_gateway: bool) -> dict[
         paths = [f"/collections/{name}/points" for name in names]
         return {
             "sleepers": count, "adopt_s": round(adopt_s, 1),
-            "first_search_ms": median_ms(front, "POST", [f"{p}/query" for p in paths[::2]],
-                                         {"query": vector(0), "with_payload": True}),
-            "first_write_ms": median_ms(front, "PUT", [f"{p}?wait=true" for p in paths[1::2]],
-                                        {"points": [{"id": POINTS, "vector": vector(1)}]}),
-            "sleep_ms": median_ms(front, "POST",
-                                  [f"/v1/collections/{name}/sleep" for name in names[1:10:2]], {}),
+            "first_search_ms": times_ms(front, "POST", [f"{p}/query" for p in paths[::2]],
+                                        {"query": vector(0), "with_payload": True}),
+            "first_write_ms": times_ms(front, "PUT", [f"{p}?wait=true" for p in paths[1::2]],
+                                       {"points": [{"id": POINTS, "vector": vector(1)}]}),
+            "sleep_ms": times_ms(front, "POST",
+                                 [f"/v1/collections/{name}/sleep" for name in names[1:10:2]], {}),
             **home.memory_mb()}
 
 
