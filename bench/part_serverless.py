@@ -1,5 +1,5 @@
 """Scale to zero: how soon a server that systemd-socket-activate starts answers its first search,
-what sleeping collections leave on the local disk, and how soon one of them answers again."""
+what sleeping collections leave on the local disk, and how soon one of them answers a search."""
 
 import shutil
 import socket
@@ -15,7 +15,7 @@ from part_collections import disk_mb, make, search
 from server import Server
 
 STARTS = 7
-WOKEN = 50
+READ = 50
 POINTS = 100
 WAIT_S = 120
 
@@ -91,7 +91,8 @@ def run_sleep(bench: Any) -> None:
                 "log_mb": round((folder / "log.mdb").stat().st_blocks * 512 / 1e6, 1),
                 "store_mb": round(disk_mb(store), 1),
                 "sleep_ms": round(statistics.median(falling), 1), **server.memory_mb()}
-        waking = [search(server, i) for i in range(0, count, max(1, count // WOKEN))]
-    line |= {"wake_ms": round(statistics.median(waking), 1), "wake_max_ms": round(max(waking), 1)}
+        reading = [search(server, i) for i in range(0, count, max(1, count // READ))]
+    line |= {"read_ms": round(statistics.median(reading), 1),
+             "read_max_ms": round(max(reading), 1)}
     bench.keep("sleep", **line)
     say(f"\n== sleeping collections of {POINTS} points each\n{line}")

@@ -159,7 +159,10 @@ static enum shoal_err read_sleeper(void *reader, const struct catalog_collection
     const enum shoal_err rc = sealed_shelf_open(gateway_shelf(r->config->gateway), &order, out,
                                                 why);
     store_wait_end(&opening.wait);
-    return rc;
+    return rc == SHOAL_ETIMEOUT
+               ? err_set(why, SHOAL_EUNAVAILABLE,
+                         "the store in which `%s` sleeps has not answered in time", c->name)
+               : rc;
 }
 
 /* --- dropping --------------------------------------------------------------------------------- */

@@ -91,7 +91,7 @@ def held(bucket, method, work):
             go_on.set()
 
 
-def test_listing_and_searching_do_not_wake_it_and_a_write_does(server):
+def test_listing_does_not_wake_it_nor_does_a_search_but_a_write_does(server):
     make(server, "c", shard_number=2)
     server.ok("PUT", "/collections/c/index?wait=true",
               {"field_name": "n", "field_schema": "integer"})
@@ -188,6 +188,14 @@ def test_a_store_that_hangs_holds_up_only_those_who_need_it(server, bucket):
         assert 200 in {f.result()[0] for f in others} and first.done()
 
 
+def test_a_read_of_a_store_that_hangs_ends_with_its_timeout(server, bucket):
+    asleep(server, "c")
+    with held(bucket, "GET", lambda: server.call("POST", "/collections/c/points/count?timeout=1",
+                                                 {})) as reading:
+        assert reading.result()[0] == 503
+    assert count(server, "c") == 5
+
+
 def test_lost_and_damaged_objects_are_named_and_a_backup_mends_them(tmp_path):
     store = tmp_path / "store"
     with Shoald(tmp_path / "a", args=["--backup-to", store]) as server:
@@ -241,6 +249,9 @@ def test_it_does_not_sleep_outside_its_zones(tmp_path):
         server.command += ["--backup-zone", "home"]
         assert sleep(server.start(), "c")[0] == 200
         assert server.ok("GET", "/collections/c")["config"]["zones"] == ["home"]
+        with Shoald(tmp_path / "out", name="out", roles="gateway", join=server.nng,
+                    args=["--backup-to", store, "--backup-zone", "home"]) as outside:
+            assert outside.call("POST", "/collections/c/points/scroll", {})[0] == 403
 
 
 def test_it_needs_a_store(tmp_path):

@@ -130,13 +130,14 @@ def test_points_are_read_alike_awake_asleep_and_woken(pair: Pair, by: int) -> No
     for server in (bare, home):
         assert answers(server, questions) == awake
         assert described(server) == description
+        assert server.ok("GET", "/collections/c/optimizations")["running"] == []
     assert "c" in sleeping(home) and not list(home.data.glob("shards/*"))
     pair[by].ok("POST", "/v1/collections/c/wake")
     assert answers(pair[by], questions) == awake
     assert not sleeping(pair[by])
 
 
-def test_documents_words_and_contexts_are_read_alike(pair: Pair) -> None:
+def test_documents_words_contexts_and_tables_are_read_alike(pair: Pair) -> None:
     home, bare = pair
     rng = random.Random(SEED)
     path = "/v1/collections/d"
@@ -145,19 +146,27 @@ def test_documents_words_and_contexts_are_read_alike(pair: Pair) -> None:
         {"id": f"doc-{i}", "metadata": {"year": 2000 + i % 9},
          "text": "\n\n".join(f"{text(rng, rng.randrange(8, 24))}." for _ in range(4))}
         for i in range(60)]})
+    home.ok("PUT", f"{path}/files/fees.csv", "berth,fee\n" + "".join(
+        f"{word},{rng.randrange(100)}\n" for word in WORDS), headers={"Content-Type": "text/csv"})
     questions: list[Question] = [("GET", f"{path}/documents?limit=25", None)]
     for i in range(4):
         asked = {"text": text(rng, 3)} | ({"filter": {"year": 2000 + i}} if i % 2 else {})
         questions += [("POST", f"{path}/search", asked), ("POST", f"{path}/context", asked),
                       ("GET", f"{path}/documents/doc-{rng.randrange(60)}", None)]
+    questions += [("GET", path, None), ("GET", f"{path}/backlog", None),
+                  ("POST", f"{path}/documents/count", {}), ("POST", f"{path}/tables", {}),
+                  ("POST", f"{path}/grep", {"pattern": "harbour mon"}),
+                  ("POST", f"{path}/sql", {"query": "SELECT sum(fee) FROM fees"})]
 
     def without_times(server: Shoald) -> list[Any]:
         return [{k: v for k, v in a.items() if k != "timings"} for a in answers(server, questions)]
 
     awake = without_times(home)
-    assert awake[1]["passages"] and awake[4]["passages"]
+    assert awake[1]["passages"] and awake[4]["passages"] and awake[-1]["rows"][0][0] > 0
     put_to_sleep(pair, "d")
     assert without_times(bare) == awake
+    for route in ("sync", "converters", "embedder", "files/fees.csv"):
+        assert bare.call("GET", f"{path}/{route}")[0] == 200, route
     assert "d" in sleeping(home)
 
 
