@@ -141,7 +141,7 @@ def test_documents_words_contexts_and_tables_are_read_alike(pair: Pair) -> None:
     home, bare = pair
     rng = random.Random(SEED)
     path = "/v1/collections/d"
-    home.ok("PUT", path, {"embedder": "none", "chunk_words": 24})
+    home.ok("PUT", path, {"embedder": "none", "chunk_words": 24, "replication_factor": 1})
     home.ok("PUT", f"{path}/documents", {"documents": [
         {"id": f"doc-{i}", "metadata": {"year": 2000 + i % 9},
          "text": "\n\n".join(f"{text(rng, rng.randrange(8, 24))}." for _ in range(4))}
