@@ -12,7 +12,7 @@ from typing import Any
 import pytest
 from s3 import Bucket
 from shoald import Shoald, acting, rounds, scaled, until
-from stores import sleep, sleeping
+from stores import sleeping
 
 type Json = dict[str, Any]
 type Question = tuple[str, str, Json | None]
