@@ -249,6 +249,8 @@ static enum shoal_err open_backups(struct embedded *e, const char *dir, struct e
     (void)snprintf(url, sizeof(url), "file://%s/backups", dir);
     const struct backups_config config = {
         .url = place == NULL ? url : place,
+        .key_source = { .file = getenv("SHOALD_MASTER_KEY_FILE"),
+                        .command = getenv("SHOALD_MASTER_KEY_COMMAND") },
         .snapshots = engine_snapshots(e->engine),
         .gateway = engine_gateway(e->engine),
         .directory = engine_directory(e->engine),

@@ -255,6 +255,7 @@ class AsyncDatabase(AsyncCollection):
     snapshot = _awaited(Database.snapshot)
     snapshots = _awaited(Database.snapshots)
     verify_snapshots = _awaited(Database.verify_snapshots)
+    rotate_master_key = _awaited(Database.rotate_master_key)
     restore = _awaited(Database.restore)
     drop_snapshot = _awaited(Database.drop_snapshot)
     rollout = _awaited(Database.rollout)

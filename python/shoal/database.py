@@ -223,6 +223,11 @@ class Database(Collection, Rollouts, TenantErasure):
         ``damaged`` or ``faults`` lists anything."""
         return dict(self._connection.answer("shoal_snapshot_verify"))
 
+    def rotate_master_key(self) -> str:
+        """Reads the master keys again, and puts the encrypted stores under the first, whose id it
+        returns. No data are sent."""
+        return str(self._connection.call("POST", "/v1/snapshots/rotate-key")["master_key_id"])
+
     def snapshots(self) -> Snapshots:
         """All that are kept."""
         return Snapshots.of(self._connection.call("GET", "/v1/snapshots"))

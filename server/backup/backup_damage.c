@@ -156,12 +156,15 @@ static enum shoal_err repair_sleeper(struct backups_work *work, const struct sto
     return rc;
 }
 
-static enum shoal_err send_bad_parts(struct backups_work *work, const char *path,
+/* Plain parts of a store that has a key by now are not sent again. */
+static enum shoal_err send_bad_parts(struct backups_work *work, struct slice name, const char *path,
                                      const char *sha256, struct errbuf *why)
 {
     SCOPED(backup_parts_release) struct backup_parts parts = { .list = NULL };
     uint64_t sent = 0;
-    TRY(backup_parts_cut(path, sha256, NULL, NULL, &parts, why));
+    SCOPED(collection_key_wipe)
+    struct collection_key key = store_keys_collection(&work->site->target->keys, name);
+    TRY(backup_parts_cut(path, sha256, &key.key, NULL, NULL, &parts, why));
     keep_bad_parts(work, 0, &parts);
     return learn(work, 0, &parts,
                  backup_parts_send(&parts, path, work->store, stopping(work), &sent, why));
@@ -182,7 +185,7 @@ static enum shoal_err repair_from_live(struct backups_work *work, const char *co
         return SHOAL_OK;
     }
     TRY(snapshots_take(config->snapshots, name, NULL, work->deadline_ns, path, &file, why));
-    const enum shoal_err rc = send_bad_parts(work, path, file.sha256, why);
+    const enum shoal_err rc = send_bad_parts(work, name, path, file.sha256, why);
     (void)config->disk->remove_file(config->disk->arg, path, NULL); /* A start removes it too. */
     return rc;
 }

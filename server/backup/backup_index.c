@@ -100,6 +100,7 @@ static const struct json_key collection_keys[] = {
     { JSON_FIELD("zones", struct backup_collection, zones), .if_empty = JSON_LEFT_OUT,
       .is_there = has_zones },
     { JSON_FIELD("object", struct backup_collection, object), .if_empty = JSON_LEFT_OUT },
+    { JSON_FIELD("encrypted", struct backup_collection, is_encrypted), .if_empty = JSON_LEFT_OUT },
 };
 static const struct json_type collection_type = {
     JSON_OBJECT_TYPE(struct backup_collection, collection_keys),
@@ -124,6 +125,7 @@ static const struct json_key backup_keys[] = {
     { JSON_FIELD("of_all", struct backup, is_of_all) },
     { JSON_FIELD_AS("cluster", struct backup, cluster, store_hex_type), .is_checked = true },
     { JSON_FIELD("detached", struct backup, is_detached), .is_checked = true },
+    { JSON_FIELD("encrypted", struct backup, is_encrypted), .if_empty = JSON_LEFT_OUT },
     { JSON_FIELD("aliases", struct backup, aliases) },
     { JSON_FIELD("tenants", struct backup, tenants) },
     { JSON_FIELD("catalog", struct backup, catalog_sha256), .is_checked = true,

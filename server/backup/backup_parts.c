@@ -13,6 +13,7 @@
 #include "base/thread.h"
 #include "server/backup/store_json.h"
 #include "server/snapshot/archive.h"
+#include "shard/blocks/block_cipher.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -37,6 +38,16 @@ void backup_part_name(const char *sha256, char out[BACKUP_PART_NAME_MAX])
     (void)snprintf(out, BACKUP_PART_NAME_MAX, "parts/%.2s/%s", sha256, sha256);
 }
 
+uint64_t backup_part_stored_len(const struct backup_part *part)
+{
+    return part->is_encrypted ? BLOCK_NAME_BYTES + block_stored_len(part->bytes) : part->bytes;
+}
+
+bool backup_parts_have_key(const struct backup_parts *parts, const struct cipher_key *key)
+{
+    return memcmp(&parts->key, key, sizeof(*key)) == 0;
+}
+
 int backup_part_order(const void *a, const void *b)
 {
     return strcmp(((const struct backup_part *)a)->sha256, ((const struct backup_part *)b)->sha256);
@@ -47,6 +58,20 @@ void backup_parts_release(struct backup_parts *parts)
     mem_free(parts->list);
     mem_free(parts->members);
     *parts = (struct backup_parts){ .list = NULL };
+}
+
+static enum shoal_err encrypt_part(const struct cipher_key *key, struct slice bytes,
+                                   struct buf *out)
+{
+    SCOPED(block_cipher_wipe) struct block_cipher cipher = {};
+    return block_head_encode(block_cipher_init(&cipher, key), bytes, out, NULL);
+}
+
+static enum shoal_err decrypt_part(const struct cipher_key *key, struct slice stored,
+                                   struct buf *out, struct errbuf *why)
+{
+    SCOPED(block_cipher_wipe) struct block_cipher cipher = {};
+    return block_head_decode(block_cipher_init(&cipher, key), stored, out, NULL, why);
 }
 
 /* --- cutting ---------------------------------------------------------------------------------- */
@@ -69,9 +94,14 @@ static enum shoal_err read_to_cut(void *arg, uint64_t offset, void *buf, size_t 
 
 static enum shoal_err add_part(void *arg, uint64_t offset, struct slice bytes)
 {
-    struct backup_part part = { .offset = offset, .bytes = bytes.len };
-    digest_of(bytes.data, bytes.len, part.sha256);
     struct cutting *c = arg;
+    struct backup_part part = { .offset = offset,
+                                .bytes = bytes.len,
+                                .is_encrypted = cipher_key_is_set(&c->out->key) };
+    SCOPED(buf_release) struct buf encrypted = buf_make(BACKUP_OBJECT_MAX);
+    TRY(part.is_encrypted ? encrypt_part(&c->out->key, bytes, &encrypted) : SHOAL_OK);
+    const struct slice stored = part.is_encrypted ? buf_slice(&encrypted) : bytes;
+    digest_of(stored.data, stored.len, part.sha256);
     return ARRAY_PUSH(NULL, c->out->list, c->out->len, &c->list_cap, part);
 }
 
@@ -142,14 +172,14 @@ static enum shoal_err cut_members(struct cutting *c, uint64_t bytes, struct errb
     return cut_until(c, bytes, PART_BYTES, why);
 }
 
-enum shoal_err backup_parts_cut(const char *path, const char *sha256,
+enum shoal_err backup_parts_cut(const char *path, const char *sha256, const struct cipher_key *key,
                                 const struct snapshot_reuse *reuse,
                                 const struct backup_parts *earlier, struct backup_parts *out,
                                 struct errbuf *why)
 {
     const struct disk *disk = disk_real();
     SCOPED(archive_close) struct archive *archive = NULL;
-    *out = (struct backup_parts){ .list = NULL };
+    *out = (struct backup_parts){ .key = *key };
     (void)snprintf(out->sha256, sizeof(out->sha256), "%s", sha256);
     TRY(disk->size(disk->arg, path, &out->bytes, why));
     TRY(archive_open(path, &archive, why));
@@ -234,6 +264,7 @@ struct part_transfer {
     struct backup_store *from;
     struct backup_store *spare;
     struct archive *archive;
+    const struct cipher_key *key; /* if either side is a file */
     struct backup_store *to;
     int fd;
     _Atomic uint64_t sent;
@@ -273,7 +304,7 @@ static enum shoal_err look_for_part(void *arg, struct backup_part *part, struct 
     if (part->health == PART_BAD) {
         return backup_store_refuse_damaged(name, why);
     }
-    const enum shoal_err rc = backup_store_expect(store, name, part->bytes, why);
+    const enum shoal_err rc = backup_store_expect(store, name, backup_part_stored_len(part), why);
     return rc == SHOAL_ENOTFOUND ? backup_store_blame(store, name, rc, why) : rc;
 }
 
@@ -288,10 +319,12 @@ static enum shoal_err read_part(const struct part_transfer *t, const struct back
     if (t->from != NULL) {
         return get_part(part, t->from, bytes, why);
     }
-    const enum shoal_err rc = buf_reserve(bytes, part->bytes);
-    bytes->len = rc == SHOAL_OK ? part->bytes : 0;
-    return rc != SHOAL_OK ? rc
-                          : archive_read(t->archive, part->offset, bytes->data, bytes->len, why);
+    SCOPED(buf_release) struct buf plain = buf_make(BACKUP_OBJECT_MAX);
+    struct buf *into = part->is_encrypted ? &plain : bytes;
+    TRY(buf_reserve(into, part->bytes));
+    into->len = part->bytes;
+    TRY(archive_read(t->archive, part->offset, into->data, into->len, why));
+    return part->is_encrypted ? encrypt_part(t->key, buf_slice(&plain), bytes) : SHOAL_OK;
 }
 
 static enum shoal_err send_part(void *arg, struct backup_part *part, struct errbuf *why)
@@ -304,7 +337,8 @@ static enum shoal_err send_part(void *arg, struct backup_part *part, struct errb
         return SHOAL_OK;
     }
     if (part->health != PART_BAD) {
-        const enum shoal_err rc = backup_store_expect(t->to, name, part->bytes, why);
+        const enum shoal_err rc = backup_store_expect(t->to, name, backup_part_stored_len(part),
+                                                      why);
         if (rc != SHOAL_ENOTFOUND && rc != SHOAL_ECORRUPT) {
             return rc;
         }
@@ -312,7 +346,7 @@ static enum shoal_err send_part(void *arg, struct backup_part *part, struct errb
         err_clear(why);
     }
     TRY(read_part(t, part, &bytes, why));
-    atomic_fetch_add(&t->sent, part->bytes);
+    atomic_fetch_add(&t->sent, bytes.len);
     TRY(t->to->ops->put(t->to, name, buf_slice(&bytes), why));
     part->health = part->health == PART_BAD ? PART_REPLACED : part->health;
     return SHOAL_OK;
@@ -339,7 +373,10 @@ static enum shoal_err fetch_part(void *arg, struct backup_part *part, struct err
         buf_reset(&bytes);
         TRY(t->spare != NULL && get_part(part, t->spare, &bytes, NULL) == SHOAL_OK ? SHOAL_OK : rc);
     }
-    const int error = disk_write_all(t->fd, buf_slice(&bytes), part->offset);
+    SCOPED(buf_release) struct buf plain = buf_make(BACKUP_OBJECT_MAX);
+    TRY(part->is_encrypted ? decrypt_part(t->key, buf_slice(&bytes), &plain, why) : SHOAL_OK);
+    const int error = disk_write_all(t->fd, buf_slice(part->is_encrypted ? &plain : &bytes),
+                                     part->offset);
     return error == 0 ? SHOAL_OK : err_errno(why, error, "writing a snapshot");
 }
 
@@ -347,7 +384,7 @@ enum shoal_err backup_parts_send(const struct backup_parts *parts, const char *p
                                  struct backup_store *store, const atomic_bool *cancel,
                                  uint64_t *sent, struct errbuf *why)
 {
-    struct part_transfer t = { .to = store };
+    struct part_transfer t = { .key = &parts->key, .to = store };
     TRY(parts->reuses ? survey(parts, cancel, look_for_reused, &t, why) : SHOAL_OK);
     enum shoal_err rc = archive_open(path, &t.archive, why);
     rc = rc != SHOAL_OK ? rc : backup_parts_each(parts, cancel, send_part, &t, why);
@@ -384,6 +421,7 @@ enum shoal_err backup_parts_fetch(const struct backup_parts *parts, struct backu
 {
     struct part_transfer t = { .from = store,
                                .spare = spare,
+                               .key = &parts->key,
                                .fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC,
                                           DISK_FILE_MODE) };
     if (t.fd < 0) {
@@ -446,12 +484,15 @@ enum shoal_err backup_parts_save(const struct backup_parts *parts, struct backup
                                  const char *name, struct errbuf *why)
 {
     static const struct json_type part_type = { .size = sizeof(*parts->list), .write = write_part };
+    char key[CIPHER_KEY_HEX_LEN + 1]; /* The store encrypts a list that has one. */
+    cipher_key_print(&parts->key, key);
     return store_json_put(
         store, name,
         JSON_KVS(KV("bytes", parts->bytes), KV("sha256", parts->sha256),
                  KV_LIST("parts", parts->list, parts->len, part_type),
                  KV_IF(parts->reuses, KV("reuses", parts->reuses)),
                  KV_IF(parts->is_sealed, KV("sealed", parts->is_sealed)),
+                 KV_IF(cipher_key_is_set(&parts->key), KV("key", key)),
                  KV_LIST("members", parts->members, parts->members_len, member_type),
                  KV("members_xxh3", members_sum(parts)), KV("head_xxh3", head_sum(parts))),
         why);
@@ -498,6 +539,19 @@ static void read_members(struct json_value root, struct backup_parts *out)
     out->members_len = members_sum(out) == sum ? out->members_len : 0;
 }
 
+static bool read_key(struct json_value root, struct backup_parts *out)
+{
+    struct json_value v;
+    struct slice text;
+    if (!json_get(root, "key", &v)) {
+        return true;
+    }
+    for (size_t i = 0; i < out->len; i++) {
+        out->list[i].is_encrypted = !out->is_sealed;
+    }
+    return json_string(v, &text) && cipher_key_parse(text, &out->key);
+}
+
 static bool read_parts(struct json_value root, struct backup_parts *out)
 {
     struct json_value v;
@@ -516,6 +570,9 @@ static bool read_parts(struct json_value root, struct backup_parts *out)
     }
     out->reuses = json_get(root, "reuses", &v);
     out->is_sealed = json_get(root, "sealed", &v);
+    if (!read_key(root, out)) {
+        return false;
+    }
     out->is_doubtful = json_u64_or(root, "head_xxh3", head_sum(out)) != head_sum(out);
     read_members(root, out);
     return out->list != NULL && offset == out->bytes;

@@ -1,9 +1,14 @@
 /* The parts of one snapshot in a store: cut from a file and sent, or fetched and put together.
  * Calls that meet a store note in each part what they find (backup_checks.h). Private to
- * server/backup/. */
+ * server/backup/.
+ *
+ * With a key, each part of a file is stored as an encrypted head (shard/blocks/block_cipher.h), and
+ * is named by the sum of that. So only cutting, sending and fetching use the key, and equal parts
+ * of a collection still have equal names. */
 #ifndef SHOAL_SERVER_BACKUP_PARTS_H
 #define SHOAL_SERVER_BACKUP_PARTS_H
 
+#include "base/cipher.h"
 #include "base/digest.h"
 #include "server/backup/backup_store.h"
 #include "server/snapshot/snapshots.h"
@@ -22,7 +27,8 @@ struct backup_part {
     char sum[DIGEST_HEX_LEN + 1];    /* of its bytes; empty: that is its name */
     uint64_t offset;                 /* in the file */
     uint64_t bytes;
-    bool is_reused; /* The file has a hole there. */
+    bool is_reused;    /* The file has a hole there. */
+    bool is_encrypted; /* It is cut from a file, and has more than `bytes` in the store. */
     enum part_health health;
 };
 
@@ -36,13 +42,16 @@ struct backup_parts {
     /* Some parts were not read, so `sha256` is not the file's. Each part has its own sum, and the
      * file's manifest has those of the members. */
     bool reuses;
-    bool is_sealed;   /* They are no file, and `sha256` names their root (sealed_copy.h). */
-    bool is_doubtful; /* The list's own checksum does not fit `sha256` and `reuses`. */
+    bool is_sealed;        /* They are no file, and `sha256` names their root (sealed_copy.h). */
+    struct cipher_key key; /* of the collection; zeroed: they are plain */
+    bool is_doubtful;      /* The list's own checksum does not fit `sha256` and `reuses`. */
 };
 
 /* Reads the snapshot's file, which has `sha256`. If it was taken with `reuse`, whose kept members
- * are those of `earlier`, they get the parts that they have there. Else both are NULL. */
+ * are those of `earlier`, they get the parts that they have there. Else both are NULL. `earlier`
+ * has the same key. */
 SHOAL_MUST_CHECK enum shoal_err backup_parts_cut(const char *path, const char *sha256,
+                                                 const struct cipher_key *key,
                                                  const struct snapshot_reuse *reuse,
                                                  const struct backup_parts *earlier,
                                                  struct backup_parts *out, struct errbuf *why);
@@ -96,6 +105,9 @@ SHOAL_MUST_CHECK enum shoal_err backup_parts_load(struct backup_store *store, co
 
 #define BACKUP_PART_NAME_MAX (DIGEST_HEX_LEN + 12)
 void backup_part_name(const char *sha256, char out[BACKUP_PART_NAME_MAX]);
+/* Returns its size in the store. */
+uint64_t backup_part_stored_len(const struct backup_part *part);
+bool backup_parts_have_key(const struct backup_parts *parts, const struct cipher_key *key);
 /* Orders parts by their sums. */
 int backup_part_order(const void *a, const void *b);
 

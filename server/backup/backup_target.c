@@ -105,7 +105,13 @@ static void free_inner(struct backup_store *base)
 
 struct backup_store *backup_target_store(struct backup_target *t, enum channel_use use)
 {
-    return &t->channels[use].base;
+    return &t->channels[use].cipher.base;
+}
+
+enum shoal_err backup_target_renew_keys(struct backup_target *t, enum channel_use use,
+                                        struct errbuf *why)
+{
+    return store_keys_renew(&t->keys, &t->channels[use].base, why);
 }
 
 bool store_channel_stalls(struct store_channel *channel)
@@ -224,8 +230,13 @@ enum shoal_err backup_target_begin(struct backup_target *t, enum channel_use use
     const enum shoal_err rc = take_turn(&t->channels[use], deadline_ns, why);
     if (rc != SHOAL_OK) {
         backup_target_unlock(t, use);
+        return rc;
     }
-    return rc;
+    const enum shoal_err renewed = backup_target_renew_keys(t, use, why);
+    if (renewed != SHOAL_OK) {
+        backup_target_end(t, use);
+    }
+    return renewed;
 }
 
 void backup_target_end(struct backup_target *t, enum channel_use use)
@@ -443,6 +454,7 @@ static enum shoal_err open_channel(struct backup_target *t, enum channel_use use
                                                .note_expiry = note_expiry,
                                                .arg = t };
     c->base.ops = &ops;
+    c->cipher = store_cipher_make(&c->base, &t->keys);
     c->target = t;
     atomic_init(&c->deadline_ns, UINT64_MAX);
     atomic_init(&c->may_write_freely, turn == NULL);
@@ -483,6 +495,7 @@ static enum shoal_err add_target(struct backup_targets *all, const struct backup
     t->url = mem_strndup(url.data, url.len);
     mutex_init(&t->mutex);
     cond_init(&t->unlocked);
+    TRY(store_keys_init(&t->keys, config->key_source, why));
     enum shoal_err rc = t->url == NULL ? SHOAL_ENOMEM : take_zone(t, why);
     for (const struct backup_target *other = all->list; other < t && rc == SHOAL_OK; other++) {
         if (strcmp(other->zone, t->zone) == 0 || strcmp(other->url, t->url) == 0) {
@@ -546,6 +559,7 @@ void backup_targets_release(struct backup_targets *all)
         for (size_t use = 0; use < CHANNELS_LEN; use++) {
             free_inner(&t->channels[use].base);
         }
+        store_keys_release(&t->keys);
         mem_free(t->url);
         mem_free(t->lost);
         cond_release(&t->unlocked);

@@ -15,6 +15,7 @@
 #include "base/range_source.h"
 #include "base/thread.h"
 #include "server/backup/backups.h"
+#include "server/backup/store_cipher.h"
 #include "server/directory/cluster_lock.h"
 #include "server/directory/vitals.h"
 
@@ -28,6 +29,7 @@ enum channel_use { CHANNEL_BACKUPS, CHANNEL_SLEEP, CHANNEL_READ, CHANNEL_WAKE, C
 struct store_channel {
     struct backup_store base; /* It notes when calls end, and passes them on. */
     struct backup_store *inner;
+    struct store_cipher cipher; /* lies above `base` */
     struct backup_target *target;
     struct cluster_lock turn;
     atomic_bool may_write_freely; /* It needs no turn, or the catalog knows none. */
@@ -56,6 +58,7 @@ struct backup_target {
     char *url;                    /* without its zone */
     char zone[ZONE_NAME_MAX + 1]; /* empty: none */
     struct store_channel channels[CHANNELS_LEN];
+    struct store_keys keys;
     atomic_bool has_failed_call; /* since the store was last looked at */
     atomic_bool has_entries;     /* Its list of sleeping collections has some of this cluster. */
     atomic_bool needs_sync;      /* its backups or its owner have changed (sleep_sync.h) */
@@ -106,7 +109,11 @@ bool backup_target_drew(const struct backup_target *t, uint64_t object);
 struct backup_target *backup_targets_locate(struct backup_targets *all,
                                             const struct catalog_collection *asleep);
 
+/* Returns the channel as a store that encrypts and decrypts (store_cipher.h). */
 struct backup_store *backup_target_store(struct backup_target *t, enum channel_use use);
+/* Runs store_keys_renew through the channel. */
+SHOAL_MUST_CHECK enum shoal_err backup_target_renew_keys(struct backup_target *t,
+                                                         enum channel_use use, struct errbuf *why);
 /* Takes a channel for this thread, whose calls then have the deadline. SHOAL_ETIMEOUT,
  * SHOAL_EUNAVAILABLE (it stalls), SHOAL_ECANCELED. */
 SHOAL_MUST_CHECK enum shoal_err backup_target_lock(struct backup_target *t, enum channel_use use,
@@ -115,7 +122,8 @@ void backup_target_unlock(struct backup_target *t, enum channel_use use);
 /* These take and give back the lock together with the cluster's turn, outside of which writes
  * fail. A process that stands still between the check and the write may still write late, because
  * stores have no conditional writes in common. SHOAL_ETIMEOUT, SHOAL_ECANCELED; SHOAL_EUNAVAILABLE:
- * the catalog has no leader. */
+ * the catalog has no leader. SHOAL_EDENIED: the store needs a master key that the process lacks, so
+ * nothing in it is replaced or removed. */
 SHOAL_MUST_CHECK enum shoal_err backup_target_begin(struct backup_target *t, enum channel_use use,
                                                     uint64_t deadline_ns, struct errbuf *why);
 void backup_target_end(struct backup_target *t, enum channel_use use);

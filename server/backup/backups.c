@@ -61,6 +61,11 @@ static enum shoal_err lock_for_reading(struct backup_site *site, uint64_t deadli
 
 static enum shoal_err read_store(struct backups_work *work, struct errbuf *why)
 {
+    struct backup_target *t = work->site->target;
+    if (!work->has_turn &&
+        store_keys_have_master(&t->keys)) { /* The status tells of a wrong one. */
+        TRY(backup_target_renew_keys(t, CHANNEL_READ, why));
+    }
     TRY(backup_index_load(work->store, work->arena, &work->index, why));
     TRY(backup_checks_load(work->store, work->arena, &work->checks, why));
     backup_checks_apply(&work->checks, &work->index);
@@ -267,8 +272,11 @@ enum shoal_err backups_put_to_sleep(struct backups *b, struct slice name, uint64
     TRY(directory_confirm(b->config.directory, deadline_ns, why));
     SCOPED(catalog_map_unref) struct catalog_map *m = directory_map(b->config.directory);
     const struct catalog_collection *c = catalog_map_resolve(m, name);
-    return c != NULL ? sleeper_put_to_sleep(backups__site_of(b, c)->sleeper, name, deadline_ns, why)
-                     : refuse_no_collection(why, name);
+    if (c == NULL) {
+        return refuse_no_collection(why, name);
+    }
+    TRY(backups__encrypt_site(backups__site_of(b, c), deadline_ns, why));
+    return sleeper_put_to_sleep(backups__site_of(b, c)->sleeper, name, deadline_ns, why);
 }
 
 enum shoal_err backups_await_caches(struct backups *b, uint64_t epoch, uint64_t deadline_ns,

@@ -8,6 +8,7 @@
  *     backups/<name>/catalog.json   aliases, tenants and quotas (backup_catalog.h)
  *     parts/<xx>/<sha256>           a part, by the sum of its bytes
  *     sleeping.json, sleeping/...   collections that sleep (sleep_index.h, sleep_store.h)
+ *     store.key, store-copy.key     the key of an encrypted store (store_keys.h)
  *     gateways/<process>            shows that a gateway shares the store (store_sharing.h)
  *     heirs/<cluster>               a cluster that takes the store over (backup_owner.h)
  *     restored/<cluster>            a cluster that has got keys from the store (backup_owner.h)
@@ -31,6 +32,7 @@
 #define SHOAL_SERVER_BACKUPS_H
 
 #include "base/hash_map.h"
+#include "base/master_keys.h"
 #include "server/backup/backup_report.h"
 #include "server/backup/backup_store.h"
 #include "server/snapshot/snapshots.h"
@@ -60,6 +62,7 @@ struct backups_config {
     uint32_t keep;           /* of those made on schedule; 0: all */
     bool takes_sleepers;     /* the operator has named the store, so collections may sleep there */
     uint64_t sleep_after_ms; /* 0: they sleep only when asked */
+    struct key_source key_source; /* of the master key; with one, all stores are encrypted */
     struct snapshots *snapshots;
     struct gateway *gateway;
     struct directory *directory;
@@ -76,7 +79,8 @@ struct backup_collection {
         saved_ms;    /* since 1970; it is earlier than the backup for a copy that was taken over */
     uint64_t object; /* of the snapshot in which it slept then; 0: it was awake */
     const char *zones; /* as a zone_set lists them; NULL: it had none, or they are not known */
-    bool is_damaged;   /* by the record of checks; not kept in the index */
+    bool is_encrypted;
+    bool is_damaged; /* by the record of checks; not kept in the index */
 };
 
 /* A collection that a backup could not save. */
@@ -105,6 +109,7 @@ struct sleep_copy {
     enum sleep_copy_state state;
     bool is_detached; /* the store is another cluster's */
     bool is_damaged;  /* only backups_list tells it */
+    bool is_encrypted;
     char sha256[DIGEST_HEX_LEN + 1];
 };
 
@@ -116,8 +121,9 @@ struct backup {
     bool is_latest;     /* "latest" stands for it; not kept in the store */
     bool is_damaged;    /* A collection is, or its catalog; not kept in the index. */
     bool is_scheduled;
-    bool is_whole;  /* false: being made, or given up */
-    bool is_of_all; /* collections; false: one was asked for */
+    bool is_whole;     /* false: being made, or given up */
+    bool is_of_all;    /* collections; false: one was asked for */
+    bool is_encrypted; /* It was made with a key, but may have taken plain copies over. */
     struct backup_collection *collections;
     size_t collections_len;
     struct backup_gap *gaps;
@@ -169,6 +175,11 @@ struct backup_request {
     uint64_t deadline_ns;
 };
 
+struct key_rotation {
+    char master_key[MASTER_KEY_ID_LEN + 1]; /* the id of the one that is needed from now on */
+    uint64_t stores;
+};
+
 struct restore_request {
     struct slice name;       /* of a backup or a sleep_copy, or "latest" */
     struct slice collection; /* empty: all, with the tenants */
@@ -214,6 +225,10 @@ SHOAL_MUST_CHECK enum shoal_err backups_list(struct backups *b, uint64_t deadlin
 SHOAL_MUST_CHECK enum shoal_err backups_verify(struct backups *b, uint64_t deadline_ns,
                                                struct arena *arena, struct verify_report *out,
                                                struct errbuf *why);
+/* Loads the master keys again, and has the first one wrap the key of each store. If a store fails,
+ * the others are still rotated. SHOAL_EINVAL: there is no master key. */
+SHOAL_MUST_CHECK enum shoal_err backups_rotate_key(struct backups *b, uint64_t deadline_ns,
+                                                   struct key_rotation *out, struct errbuf *why);
 /* Gives the name of the sleep_copy with this object. */
 void backups_name_copy(uint64_t object, char out[BACKUP_NAME_MAX]);
 /* Tells whether a name is that of a sleep_copy, and not of a backup. */

@@ -2,6 +2,7 @@
 #include "server/backup/backup_catalog.h"
 #include "server/backup/backup_parts.h"
 #include "server/backup/backups_private.h"
+#include "server/backup/sealed_copy.h"
 #include "server/backup/sleep_store.h"
 #include "server/backup/store_sharing.h"
 
@@ -19,10 +20,11 @@ struct backup_job {
     const struct backups_config *config;
     struct backup *backup;
     uint64_t sent;
-    bool is_partial;        /* It goes on without a collection that cannot be saved. */
-    bool is_store_at_fault; /* for the last failure */
-    unsigned refusals;      /* by the store, since a collection was last saved */
-    struct errbuf refusal;  /* the last of them */
+    struct collection_key key; /* of the collection that is being saved */
+    bool is_partial;           /* It goes on without a collection that cannot be saved. */
+    bool is_store_at_fault;    /* for the last failure */
+    unsigned refusals;         /* by the store, since a collection was last saved */
+    struct errbuf refusal;     /* the last of them */
 };
 
 /* The time, and a number when it is taken. */
@@ -202,7 +204,7 @@ static enum shoal_err send_collection(struct backup_job *job, size_t i, const ch
     char object[BACKUP_OBJECT_NAME_MAX];
     SCOPED(backup_parts_release) struct backup_parts parts = { .list = NULL };
     backup_object(job->backup, i, object);
-    TRY(backup_parts_cut(path, sha256, reuse, earlier, &parts, why));
+    TRY(backup_parts_cut(path, sha256, &job->key.key, reuse, earlier, &parts, why));
     job->is_store_at_fault = true; /* until the parts are sent */
     TRY(backup_parts_save(&parts, job->work->store, object, why));
     backup_checks_mark(&job->work->checks, 0, &parts);
@@ -213,6 +215,60 @@ static enum shoal_err send_collection(struct backup_job *job, size_t i, const ch
     job->is_store_at_fault = false;
     job->backup->collections[i].bytes = parts.bytes;
     return SHOAL_OK;
+}
+
+/* Gives the n-th collection the parts of the last backup, if that has them of the same sleep and
+ * under the same key. SHOAL_ENOTFOUND: it has not, or one is bad. */
+static enum shoal_err repeat_last_copy(struct backup_job *job, size_t n, uint64_t sleep_object,
+                                       struct errbuf *why)
+{
+    struct backups_work *work = job->work;
+    const struct backup_collection *found = NULL;
+    char object[BACKUP_OBJECT_NAME_MAX];
+    SCOPED(backup_parts_release) struct backup_parts parts = { .list = NULL };
+    TRY(load_last_copy(job, n, true, &found, &parts, why));
+    if (found == NULL || found->object != sleep_object ||
+        !backup_parts_have_key(&parts, &job->key.key)) {
+        return SHOAL_ENOTFOUND;
+    }
+    backup_checks_mark(&work->checks, 0, &parts);
+    const enum shoal_err rc = backup_parts_look(&parts, work->store, &job->target->all->stopping,
+                                                why);
+    TRY(rc == SHOAL_ECORRUPT ? SHOAL_ENOTFOUND : rc);
+    backup_object(job->backup, n, object);
+    TRY(backup_parts_save(&parts, work->store, object, why));
+    job->backup->collections[n].bytes = parts.bytes;
+    return SHOAL_OK;
+}
+
+static enum shoal_err recut_through(struct backup_job *job, size_t i, struct backup_target *home,
+                                    struct sleep_store *from, const struct backup_parts *parts,
+                                    const char *path, struct errbuf *why)
+{
+    char sha256[DIGEST_HEX_LEN + 1];
+    TRY(parts->is_sealed
+            ? sealed_copy_write_file(home, from->object, parts->sha256, path, why)
+            : backup_parts_fetch(parts, &from->base, NULL, path, &home->all->stopping, why));
+    TRY(digest_path(path, sha256, why));
+    return send_collection(job, i, path, sha256, NULL, NULL, why);
+}
+
+/* A collection that sleeps plain, or under another store's key, passes through a file once. */
+static enum shoal_err encrypt_sleeper(struct backup_job *job, size_t i, struct backup_target *home,
+                                      struct sleep_store *from, const struct backup_parts *parts,
+                                      struct errbuf *why)
+{
+    const struct disk *disk = job->config->disk;
+    char path[DISK_PATH_MAX];
+    const enum shoal_err repeated = repeat_last_copy(job, i, from->object, why);
+    if (repeated != SHOAL_ENOTFOUND) {
+        return repeated;
+    }
+    err_clear(why);
+    TRY(snapshots_upload_path(job->config->snapshots, path, why));
+    const enum shoal_err rc = recut_through(job, i, home, from, parts, path, why);
+    (void)disk->remove_file(disk->arg, path, NULL); /* A start removes it too. */
+    return rc;
 }
 
 /* Copies a sleeping collection without waking it. */
@@ -227,6 +283,11 @@ static enum shoal_err copy_sleeper(struct backup_job *job, size_t i,
     SCOPED(backup_parts_release) struct backup_parts parts = { .list = NULL };
     backup_object(job->backup, i, object);
     TRY(sleep_store_load(&from, asleep->sleep.sha256, &parts, why));
+    if (!backup_parts_have_key(&parts, &job->key.key)) {
+        TRY(encrypt_sleeper(job, i, home, &from, &parts, why));
+        job->backup->collections[i].object = asleep->sleep.object;
+        return SHOAL_OK;
+    }
     TRY(backup_parts_save(&parts, job->work->store, object, why));
     backup_checks_mark(&job->work->checks, 0, &parts);
     const enum shoal_err rc = backup_parts_copy(&parts, &from.base, job->work->store,
@@ -273,6 +334,9 @@ static enum shoal_err save_changes(struct backup_job *job, size_t i, struct errb
     SCOPED(backup_parts_release) struct backup_parts earlier = { .list = NULL };
     job->is_store_at_fault = true;
     TRY(load_last_copy(job, i, true, &found, &earlier, why));
+    if (!backup_parts_have_key(&earlier, &job->key.key)) {
+        backup_parts_release(&earlier);
+    }
     job->is_store_at_fault = false;
     const enum shoal_err rc = take_and_send(job, i, &earlier, why);
     if (rc != SHOAL_ECORRUPT || !job->is_store_at_fault || earlier.members_len == 0) {
@@ -290,6 +354,8 @@ static enum shoal_err save_collection(struct backup_job *job, size_t i, struct e
     SCOPED(catalog_map_unref) struct catalog_map *m = directory_map(job->config->directory);
     const struct catalog_collection *c = catalog_map_find(m, slice_from_str(saved->name));
     job->is_store_at_fault = false;
+    job->key = store_keys_collection(&job->target->keys, slice_from_str(saved->name));
+    saved->is_encrypted = cipher_key_is_set(&job->key.key);
     saved->saved_ms = directory_time_ns(job->config->directory, TIME_OF_BACKUPS) / NS_PER_MS;
     TRY(c == NULL ? SHOAL_OK : backup_target_admit(job->target, c, why));
     if (c != NULL && c->zones.is_limited) {
@@ -504,6 +570,7 @@ static enum shoal_err store_all(struct backup_job *job, struct slice collection,
 enum shoal_err backups__make(struct backups_work *work, const struct backup_order *order,
                              struct backup *out, uint64_t *sent, struct errbuf *why)
 {
+    TRY(backups__encrypt(work, why));
     backups__prune(work);
     backups__scrub_share(work); /* It comes first, so that this backup replaces what it finds. */
     struct backup *backup = &work->index.list[work->index.len];
@@ -512,6 +579,7 @@ enum shoal_err backups__make(struct backups_work *work, const struct backup_orde
                                .cluster = work->owner.cluster,
                                .zone = job.target->zone,
                                .is_detached = !work->owner.is_owner,
+                               .is_encrypted = store_keys_have_master(&job.target->keys),
                                .is_scheduled = order->is_scheduled,
                                .is_of_all = order->collection.len == 0 };
     name_backup(&work->index, backup->created_s, backup->name);
@@ -581,6 +649,7 @@ enum shoal_err backups__complete(struct backups_work *work, struct backup *backu
     struct backup_job job = begin_job(work, backup, true);
     const size_t had = backup->collections_len;
     const size_t gaps_len = backup->gaps_len;
+    TRY(backups__encrypt(work, why));
     TRY(make_room(&job, gaps_len));
     for (size_t i = 0; i < gaps_len; i++) {
         if (may_retry(job.target, &backup->gaps[i])) {

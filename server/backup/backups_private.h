@@ -1,6 +1,7 @@
 /* The inside of the backups, shared by their files:
  *     backups.c            life, turns, the list, and removing
  *     backups_create.c     making one, and removing those that are too old
+ *     backups_encrypt.c    giving a store its key, and rotating the master key
  *     backups_schedule.c   the job that makes them when they are due
  *     backups_status.c     the job that watches a store, and what it tells
  *     backups_verify.c     scrubbing a store: beside a backup, as a job, and when asked
@@ -13,6 +14,7 @@
 #include "server/backup/backup_checks.h"
 #include "server/backup/backup_owner.h"
 #include "server/backup/backup_target.h"
+#include "server/backup/sleep_index.h"
 
 /* What the job that watches a store remembers between its runs. */
 struct store_watch {
@@ -118,6 +120,18 @@ bool backups__can_complete(const struct backups_work *work, const struct backup 
 SHOAL_MUST_CHECK enum shoal_err backups__complete(struct backups_work *work, struct backup *backup,
                                                   struct errbuf *why);
 
+/* backups_encrypt.c; none of them does anything without a master key. */
+/* Gives the store its key and converts it, or replaces a bad copy of the key. The caller has the
+ * turn. SHOAL_ECONFLICT: it is another cluster's. SHOAL_EUNAVAILABLE: CLUSTER_0_7 is not reached.
+ */
+SHOAL_MUST_CHECK enum shoal_err backups__encrypt(const struct backups_work *work,
+                                                 struct errbuf *why);
+/* Does the same, and takes the turn if there is something to do. */
+SHOAL_MUST_CHECK enum shoal_err backups__encrypt_site(struct backup_site *site,
+                                                      uint64_t deadline_ns, struct errbuf *why);
+/* Tells whether the scrub is to do it. */
+bool backups__must_encrypt(const struct backups_work *work);
+
 /* backups_schedule.c: the job of one backup_site. */
 enum shoal_err backups__run_schedule(void *arg, struct errbuf *why);
 
@@ -136,6 +150,10 @@ SHOAL_MUST_CHECK enum shoal_err backups__record_findings(struct backups_work *wo
 
 /* backups_protections.c: */
 SHOAL_MUST_CHECK enum shoal_err backups__start_telling(struct backups *b, struct errbuf *why);
+/* Encrypts the objects of the owner, and of the clusters that have copies. It needs the turn. */
+SHOAL_MUST_CHECK enum shoal_err backups__convert_protections(const struct backups_work *work,
+                                                             const struct sleep_index *sleepers,
+                                                             struct errbuf *why);
 /* Gives the job a moment for the last changes, and cancels it. */
 void backups__finish_telling(struct backups *b);
 

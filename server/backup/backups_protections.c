@@ -8,6 +8,7 @@
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 
 #define OWNERS_OBJECT "protections.json"
 #define OBJECT_NAME_MAX 48
@@ -184,19 +185,17 @@ static bool has_own_copy(const struct backups_work *work, const struct sleep_ind
     return has;
 }
 
-static enum shoal_err await_lock(const struct telling *t, struct cluster_lock *lock,
-                                 struct errbuf *why)
+static enum shoal_err await_lock(const struct backup_target *target, uint64_t deadline_ns,
+                                 struct cluster_lock *lock, struct errbuf *why)
 {
-    const struct backup_target *target = t->work.site->target;
     const struct clock *clock = target->config->clock;
     char name[DISK_PATH_MAX];
     (void)snprintf(name, sizeof(name), "protections %s", target->url);
     cluster_lock_init(lock, target->config->directory, name);
     for (;;) {
-        const enum shoal_err rc = cluster_lock_try(lock, t->deadline_ns, why);
+        const enum shoal_err rc = cluster_lock_try(lock, deadline_ns, why);
         const uint64_t next_ns = clock_mono_ns(clock) + LOCK_STEP_NS;
-        if (rc != SHOAL_EEXISTS || next_ns >= t->deadline_ns ||
-            atomic_load(&target->all->stopping)) {
+        if (rc != SHOAL_EEXISTS || next_ns >= deadline_ns || atomic_load(&target->all->stopping)) {
             return rc == SHOAL_EEXISTS ? SHOAL_ETIMEOUT : rc;
         }
         err_clear(why);
@@ -228,7 +227,8 @@ static enum shoal_err update_object(struct telling *t, uint64_t oldest_us, struc
     const char *name = t->work.owner.is_owner ? OWNERS_OBJECT : detached;
     TRY(protection_log_read(t->map, &news));
     TRY(t->work.owner.is_owner ? load(t->work.store, detached, &news, why) : SHOAL_OK);
-    TRY(await_lock(t, &lock, why));
+    TRY(await_lock(t->work.site->target, t->deadline_ns, &lock, why));
+    TRY(backup_target_renew_keys(t->work.site->target, CHANNEL_READ, why));
     TRY(load(t->work.store, name, &stored, why));
     protections_index(&stored, 0);
     if (lacks_any(&stored, &news)) {
@@ -301,6 +301,35 @@ void backups_tell_stores(struct backups *b, uint64_t deadline_ns, struct untold_
             (void)err_set(&out->list[out->len++].why, rc, "%s", err_why(&why, rc));
         }
     }
+}
+
+/* --- encrypting ------------------------------------------------------------------------------- */
+
+enum shoal_err backups__convert_protections(const struct backups_work *work,
+                                            const struct sleep_index *sleepers, struct errbuf *why)
+{
+    struct backup_target *t = work->site->target;
+    struct store_cipher *store = &t->channels[CHANNEL_BACKUPS].cipher;
+    SCOPED(cluster_lock_release) struct cluster_lock lock = { .directory = NULL };
+    const size_t len = work->index.len + sleepers->len + 1;
+    uint64_t *clusters = arena_array(work->arena, len, sizeof(*clusters));
+    char name[OBJECT_NAME_MAX];
+    TRY_ALLOC(clusters);
+    for (size_t i = 0; i < work->index.len; i++) {
+        clusters[i] = work->index.list[i].cluster;
+    }
+    for (size_t i = 0; i < sleepers->len; i++) {
+        clusters[work->index.len + i] = sleepers->list[i].cluster;
+    }
+    clusters[len - 1] = work->owner.cluster;
+    qsort(clusters, len, sizeof(*clusters), order_u64);
+    TRY(await_lock(t, work->deadline_ns, &lock, why));
+    for (size_t i = 0; i < len; i++) {
+        if (i == 0 || clusters[i] != clusters[i - 1]) {
+            TRY(store_cipher_convert(store, name_detached(clusters[i], name), why));
+        }
+    }
+    return store_cipher_convert(store, OWNERS_OBJECT, why);
 }
 
 /* --- the job ---------------------------------------------------------------------------------- */

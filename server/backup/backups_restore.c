@@ -309,6 +309,7 @@ static enum shoal_err restore(struct restore_plan *plan, struct errbuf *why)
         return failure != SHOAL_OK ? err_pass(why, &unread) : refuse_empty(plan, why);
     }
     TRY(restore_plan_run(plan, why));
+    backup_report_names(plan->report, "these copies were not encrypted", &plan->plain);
     /* The tenants wait for the data of every store, as they do for that of every collection. */
     if (failure != SHOAL_OK && plan->request->collection.len == 0 && !plan->request->tenants_only) {
         return err_set(why, failure,

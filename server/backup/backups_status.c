@@ -423,6 +423,9 @@ static void look_when_due(struct backup_site *site)
                  LOG_ERR(rc, &why));
     }
     w->has_failed = rc != SHOAL_OK;
+    if (rc == SHOAL_OK && backups__must_encrypt(&work)) {
+        job_wake(&site->scrub);
+    }
     /* The scrub looks for work after a start, and when the store has things without a record. */
     if (rc == SHOAL_OK &&
         (work.checks.passes_len > 0 ? !w->has_woken_scrub

@@ -94,6 +94,7 @@ static enum shoal_err scrub_and_repair(struct backups_work *work, struct scrub_r
 {
     struct backup_target *t = work->site->target;
     struct errbuf cause = { 0 };
+    TRY(backups__must_encrypt(work) ? backups__encrypt(work, why) : SHOAL_OK);
     round->suspects_len = backup_target_suspects(t, round->suspects);
     read_and_report(work, round);
     const bool has_read_all = work->scrub_failure.code == SHOAL_OK;
@@ -118,7 +119,7 @@ static bool has_work(const struct backups_work *work)
     uint64_t suspects[BACKUP_SUSPECTS_MAX];
     const bool has_sleepers = atomic_load(&t->has_entries);
     if (backup_target_suspects(t, suspects) > 0 || work->checks.has_findings ||
-        work->index.is_from_copy) {
+        work->index.is_from_copy || backups__must_encrypt(work)) {
         return true;
     }
     if (!work->owner.is_owner && !has_sleepers &&

@@ -168,7 +168,18 @@ enum shoal_err restore_plan_choose(struct restore_plan *plan)
 
 /* --- one collection --------------------------------------------------------------------------- */
 
-/* Fetches the parts, and puts the collection in its place. */
+/* Nothing vouches for what a store had before it got its key, so the operator is told of that. */
+static void note_if_plain(const struct run *r, const struct restore_item *item,
+                          struct backup_target *t, const struct backup_parts *parts)
+{
+    SCOPED(collection_key_wipe)
+    struct collection_key key = store_keys_collection(&t->keys, slice_from_str(item->name));
+    if (store_keys_have_master(&t->keys) &&
+        (!cipher_key_is_set(&key.key) || !backup_parts_have_key(parts, &key.key))) {
+        name_list_add(&r->plan->plain, item->name);
+    }
+}
+
 /* `object` is that of a snapshot in which a collection slept, or 0 for a backup. */
 static enum shoal_err fetch_file(const struct backups_work *work, uint64_t object,
                                  const struct backup_parts *parts, const char *path,
@@ -181,6 +192,7 @@ static enum shoal_err fetch_file(const struct backups_work *work, uint64_t objec
                                                  NULL, path, &t->all->stopping, why);
 }
 
+/* Fetches the parts, and puts the collection in its place. */
 static enum shoal_err recover(const struct run *r, struct restore_item *item,
                               const struct backups_work *work, uint64_t object,
                               const struct backup_parts *parts, struct errbuf *why)
@@ -188,6 +200,7 @@ static enum shoal_err recover(const struct run *r, struct restore_item *item,
     const struct backups_config *config = r->config;
     char path[DISK_PATH_MAX];
     struct warning warning = { .text = "" };
+    note_if_plain(r, item, work->site->target, parts);
     enum shoal_err rc = snapshots_upload_path(config->snapshots, path, why);
     if (rc == SHOAL_OK) {
         rc = fetch_file(work, object, parts, path, why);
@@ -240,9 +253,10 @@ static enum shoal_err from_backup(const struct run *r, struct restore_item *item
     return rc;
 }
 
-static enum shoal_err adopt(const struct run *r, const struct sleep_copy *copy,
+static enum shoal_err adopt(const struct run *r, const struct restore_item *item,
                             struct sleep_store *objects, struct errbuf *why)
 {
+    const struct sleep_copy *copy = item->copy;
     struct catalog_sleep sleep = { .object = copy->object, .points = copy->points };
     SCOPED(buf_release) struct buf text = buf_make(CATALOG_COMMAND_MAX);
     SCOPED(backup_parts_release) struct backup_parts parts = { .list = NULL };
@@ -256,6 +270,7 @@ static enum shoal_err adopt(const struct run *r, const struct sleep_copy *copy,
         return SHOAL_EPROTO;
     }
     TRY(sleep_store_read_description(objects, &text, why));
+    note_if_plain(r, item, item->copy_source->work.site->target, &parts);
     (void)catalog_command_adopt(&command, buf_slice(&text), &sleep);
     return directory_propose_printed(r->config->directory, &command, r->deadline_ns, &value, why);
 }
@@ -276,7 +291,7 @@ static enum shoal_err from_copy(const struct run *r, struct restore_item *item, 
         !snapshots_must_obey(&r->plan->protections, slice_from_str(item->name),
                              copy->slept_ms * 1000) &&
         !backup_checks_have_lost(&item->copy_source->work.checks, copy->object)) {
-        const enum shoal_err rc = adopt(r, copy, &objects, why);
+        const enum shoal_err rc = adopt(r, item, &objects, why);
         item->outcome = rc == SHOAL_OK ? RESTORED_ASLEEP : NOT_RESTORED;
         /* The snapshot itself needs no description, and no catalog that can adopt. */
         if (rc != SHOAL_ECORRUPT && rc != SHOAL_EPROTO) {

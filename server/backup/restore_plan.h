@@ -28,6 +28,7 @@ struct restore_plan {
     const struct restore_request *request;
     struct arena *arena;
     struct backup_report *report;
+    struct name_list plain; /* collections whose copy is so, although there is a master key */
     struct restore_source sources[BACKUP_STORES_MAX];
     size_t sources_len;
     struct restore_item *items; /* one for each collection */

@@ -5,6 +5,7 @@
 #include "base/mem.h"
 #include "base/order.h"
 #include "server/backup/sleep_store.h"
+#include "shard/blocks/block_cipher.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -14,6 +15,7 @@
 #define FLAGS_AT MAGIC_LEN
 #define COUNT_AT (FLAGS_AT + sizeof(uint32_t))
 #define SUMS_AT (COUNT_AT + sizeof(uint32_t))
+#define FLAG_ENCRYPTED 1U
 #define PIECE_BYTES ((size_t)32 << 20)
 #define PIECES_MAX 128U
 
@@ -26,11 +28,13 @@ struct copy_sending {
     struct backup_parts parts; /* all that may be in the store */
     size_t cap;
     uint64_t sent;
+    struct collection_key key;
 };
 
 static void sending_release(struct copy_sending *s)
 {
     backup_parts_release(&s->parts);
+    collection_key_wipe(&s->key);
 }
 SCOPE_VALUE(struct copy_sending, sending_release);
 
@@ -126,9 +130,12 @@ static enum shoal_err store_head(struct copy_sending *s, struct slice head, stru
     SCOPED(buf_release) struct buf bytes = buf_make((PIECES_MAX + 1) * PIECE_BYTES);
     struct spooled_object pieces[PIECES_MAX];
     char prefix[SUMS_AT] = MAGIC;
-    TRY(block_head_encode(NULL, head, &stored, NULL));
+    SCOPED(block_cipher_wipe) struct block_cipher cipher = {};
+    const size_t id_len = cipher_key_is_set(&s->key.key) ? sizeof(s->key.id) : 0;
+    TRY(block_head_encode(block_cipher_init(&cipher, &s->key.key), head, &stored, NULL));
     const size_t len = (stored.len + PIECE_BYTES - 1) / PIECE_BYTES;
-    const size_t start = SUMS_AT + ((len - 1) * DIGEST_HEX_LEN);
+    const size_t start = SUMS_AT + ((len - 1) * DIGEST_HEX_LEN) + id_len;
+    bytes_put_le32(prefix + FLAGS_AT, id_len > 0 ? FLAG_ENCRYPTED : 0);
     bytes_put_le32(prefix + COUNT_AT, (uint32_t)len - 1);
     TRY(buf_append(&bytes, prefix, sizeof(prefix)));
     for (size_t i = 1; i < len; i++) {
@@ -137,6 +144,7 @@ static enum shoal_err store_head(struct copy_sending *s, struct slice head, stru
         pieces[i].offset += start;
         TRY(buf_append(&bytes, pieces[i].name, DIGEST_HEX_LEN));
     }
+    TRY(buf_append(&bytes, &s->key.id, id_len));
     TRY(buf_append_slice(&bytes, buf_slice(&stored)));
     pieces[0] = describe_piece(&bytes, 0, start + min_u64(PIECE_BYTES, stored.len));
     memcpy(s->parts.sha256, pieces[0].name, DIGEST_HEX_LEN);
@@ -153,8 +161,11 @@ enum shoal_err sealed_copy_send(struct backup_target *t, const struct sleep_orde
         .order = order,
         .store = sleep_store_make(backup_target_store(t, CHANNEL_SLEEP), order->object),
         .parts.is_sealed = true,
+        .key = store_keys_collection(&t->keys, order->collection),
     };
+    s.parts.key = s.key.key;
     const struct seal_order seal = { .collection = order->collection,
+                                     .key = s.key.key,
                                      .store = store_batch,
                                      .arg = &s,
                                      .deadline_ns = order->deadline_ns };
@@ -190,6 +201,8 @@ struct sealed_copy {
     bool serves_requests;
     atomic_bool prefers_twins;
     char prefix[SLEEP_OBJECT_NAME_MAX];
+    struct collection_key key; /* Reading the head sets it, and the next. */
+    struct block_cipher cipher;
 };
 
 struct twin_name {
@@ -258,12 +271,17 @@ enum shoal_err sealed_copy_new(struct backup_target *t, uint64_t object, bool se
 
 void sealed_copy_free(struct sealed_copy *c)
 {
+    if (c != NULL) {
+        collection_key_wipe(&c->key);
+        block_cipher_wipe(&c->cipher);
+    }
     mem_free(c);
 }
 
 struct block_place sealed_copy_place(struct sealed_copy *c)
 {
-    return (struct block_place){ .source = &c->base, .prefix = c->prefix };
+    return (
+        struct block_place){ .source = &c->base, .prefix = c->prefix, .codec = &c->cipher.codec };
 }
 
 void sealed_copy_note_damage(struct sealed_copy *c)
@@ -316,6 +334,23 @@ static enum shoal_err fetch_pieces(struct sealed_copy *c, const char *sums, size
     return SHOAL_OK;
 }
 
+/* The sums have vouched for the bytes, so only a wrong key keeps an encrypted head shut. */
+static enum shoal_err open_head(struct sealed_copy *c, struct slice id, struct slice stored,
+                                struct buf *out, struct errbuf *why)
+{
+    struct backup_target *t = c->target;
+    if (id.len > 0) {
+        memcpy(&c->key.id, id.data, sizeof(c->key.id));
+        TRY(store_keys_find(&t->keys, &t->channels[CHANNEL_WAKE].base, &c->key, why));
+    }
+    const enum shoal_err rc = block_head_decode(block_cipher_init(&c->cipher, &c->key.key), stored,
+                                                out, NULL, why);
+    return rc == SHOAL_ECORRUPT && id.len > 0
+               ? err_set(why, SHOAL_EDENIED,
+                         "it is encrypted, and " STORE_KEYS " is that of another store")
+               : rc;
+}
+
 static enum shoal_err try_head(struct sealed_copy *c, const char *sha256, struct buf *out,
                                struct errbuf *why)
 {
@@ -324,11 +359,12 @@ static enum shoal_err try_head(struct sealed_copy *c, const char *sha256, struct
     TRY(fetch_pieces(c, sha256, 1, &p, why));
     const struct slice root = buf_slice(&p.gets[0].bytes);
     if (root.len < SUMS_AT || memcmp(root.data, MAGIC, MAGIC_LEN) != 0 ||
-        bytes_get_le32(root.data + FLAGS_AT) != 0) {
+        (bytes_get_le32(root.data + FLAGS_AT) & ~FLAG_ENCRYPTED) != 0) {
         return err_set(why, SHOAL_EUNSUPPORTED, "%s was written by a later version", p.names[0]);
     }
     const size_t more = bytes_get_le32(root.data + COUNT_AT);
-    const size_t start = SUMS_AT + (more * DIGEST_HEX_LEN);
+    const size_t id_len = bytes_get_le32(root.data + FLAGS_AT) != 0 ? sizeof(c->key.id) : 0;
+    const size_t start = SUMS_AT + (more * DIGEST_HEX_LEN) + id_len;
     if (more >= PIECES_MAX || start > root.len) {
         return backup_store_refuse_damaged(p.names[0], why);
     }
@@ -337,7 +373,8 @@ static enum shoal_err try_head(struct sealed_copy *c, const char *sha256, struct
     for (size_t i = 1; i < p.len; i++) {
         TRY(buf_append_slice(&stored, buf_slice(&p.gets[i].bytes)));
     }
-    return block_head_decode(NULL, buf_slice(&stored), out, NULL, why);
+    return open_head(c, slice_make(root.data + start - id_len, id_len), buf_slice(&stored), out,
+                     why);
 }
 
 enum shoal_err sealed_copy_read_head(struct sealed_copy *c, const char *sha256, struct buf *out,
@@ -377,7 +414,8 @@ static enum shoal_err open_whole(struct backup_target *t, uint64_t object, const
     out->arena = arena_make(COLLECTION_HEAD_ARENA_MAX);
     TRY(sealed_copy_new(t, object, false, &out->copy));
     TRY(sealed_copy_read_head(out->copy, sha256, &out->bytes, why));
-    out->image = (struct sealed_image){ &out->head, sealed_copy_place(out->copy) };
+    out->image = (struct sealed_image){ &out->head, sealed_copy_place(out->copy),
+                                        &out->copy->key.key };
     return collection_head_decode(buf_slice(&out->bytes), &out->arena, &out->head, why);
 }
 

@@ -6,6 +6,8 @@
  *
  *     "SHOALSC1"   flags, in 4 bytes   the number of further pieces, in 4   their sums, in hex
  *
+ * If it is encrypted, the id of its key (store_keys.h) follows.
+ *
  * A backup that was made while the collection slept has twins of all parts.
  *
  * Threads: any. Calls block. */
@@ -43,10 +45,11 @@ SHOAL_MUST_CHECK enum shoal_err sealed_copy_new(struct backup_target *t, uint64_
                                                 bool serves_requests, struct sealed_copy **out);
 void sealed_copy_free(struct sealed_copy *c); /* NULL is fine */
 SCOPE_POINTER(struct sealed_copy, sealed_copy_free);
-/* Appends the collection's head, given the root's sum. SHOAL_ECORRUPT, SHOAL_EUNAVAILABLE. */
+/* Appends the collection's head, given the root's sum. SHOAL_ECORRUPT, SHOAL_EUNAVAILABLE,
+ * SHOAL_EDENIED (the key is wrong or missing). */
 SHOAL_MUST_CHECK enum shoal_err sealed_copy_read_head(struct sealed_copy *c, const char *sha256,
                                                       struct buf *out, struct errbuf *why);
-/* It has no cache, and lives as long as the copy. */
+/* It follows the reading of the head, has no cache, and lives as long as the copy. */
 struct block_place sealed_copy_place(struct sealed_copy *c);
 /* Follows a read that has met damage. It has the scrub look at the copy, and lets further reads
  * prefer the twins, or the copy's own parts again. */

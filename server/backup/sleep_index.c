@@ -112,6 +112,7 @@ static const struct json_key copy_keys[] = {
     { FIELD_AS("cluster", cluster, store_hex_type), .required = true },
     { FIELD_AS("state", state, state_type), .required = true },
     { FIELD("detached", is_detached) },
+    { FIELD("encrypted", is_encrypted), .if_empty = JSON_LEFT_OUT },
     { FIELD("slept_ms", slept_ms), .required = true },
     { FIELD("points", points) },
     { FIELD("bytes", bytes) },

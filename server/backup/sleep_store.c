@@ -6,8 +6,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#define PARTS "parts.json"
-#define DESCRIPTION "collection.json"
 #define SAMPLE_PARTS 64U
 
 void sleep_store_name(uint64_t object, const char *last, char out[SLEEP_OBJECT_NAME_MAX])
@@ -106,7 +104,7 @@ enum shoal_err sleep_store_add(struct sleep_store *s, uint64_t earlier,
     const struct backup_parts added = { .list = parts->list + first, .len = parts->len - first };
     struct sleep_store last = sleep_store_make(s->inner, earlier);
     struct part_reuse reuse = { .store = s, .earlier = &last };
-    TRY(backup_parts_save(parts, &s->base, PARTS, why));
+    TRY(backup_parts_save(parts, &s->base, SLEEP_PARTS, why));
     TRY(backup_parts_each(&added, cancel, reuse_part, &reuse, why));
     TRY(backup_parts_copy(&added, from, &s->base, cancel, sent, why));
     const enum shoal_err rc = backup_parts_check(&added, &s->base, cancel, why);
@@ -122,21 +120,21 @@ enum shoal_err sleep_store_add(struct sleep_store *s, uint64_t earlier,
 enum shoal_err sleep_store_load(struct sleep_store *s, const char *sha256, struct backup_parts *out,
                                 struct errbuf *why)
 {
-    const enum shoal_err rc = backup_parts_load(&s->base, PARTS, out, why);
+    const enum shoal_err rc = backup_parts_load(&s->base, SLEEP_PARTS, out, why);
     if (rc == SHOAL_ENOTFOUND) {
         return err_set(why, SHOAL_ECORRUPT,
-                       "the store has lost " PARTS ", or --backup-to names another store");
+                       "the store has lost " SLEEP_PARTS ", or --backup-to names another store");
     }
     if (rc == SHOAL_OK && strcmp(out->sha256, sha256) != 0) {
         backup_parts_release(out);
-        return err_set(why, SHOAL_ECORRUPT, PARTS " in the store is of another snapshot");
+        return err_set(why, SHOAL_ECORRUPT, SLEEP_PARTS " in the store is of another snapshot");
     }
-    return backup_store_blame(&s->base, PARTS, rc, why);
+    return backup_store_blame(&s->base, SLEEP_PARTS, rc, why);
 }
 
 enum shoal_err sleep_store_look(struct sleep_store *s, struct errbuf *why)
 {
-    return look_for_object(&s->base, PARTS, NULL, why);
+    return look_for_object(&s->base, SLEEP_PARTS, NULL, why);
 }
 
 enum shoal_err sleep_store_check(struct sleep_store *s, const char *sha256,
@@ -157,26 +155,26 @@ enum shoal_err sleep_store_check(struct sleep_store *s, const char *sha256,
 enum shoal_err sleep_store_describe(struct sleep_store *s, const struct catalog_collection *c,
                                     struct errbuf *why)
 {
-    return put_object(&s->base, DESCRIPTION, slice_make(c->text, c->text_len), why);
+    return put_object(&s->base, SLEEP_DESCRIPTION, slice_make(c->text, c->text_len), why);
 }
 
 enum shoal_err sleep_store_read_description(struct sleep_store *s, struct buf *out,
                                             struct errbuf *why)
 {
     struct json_doc *doc = NULL;
-    enum shoal_err rc = get_object(&s->base, DESCRIPTION, out, why);
+    enum shoal_err rc = get_object(&s->base, SLEEP_DESCRIPTION, out, why);
     rc = rc != SHOAL_OK ? rc : json_parse(buf_slice(out), &doc, why);
     json_free(doc);
     return rc == SHOAL_ENOTFOUND || rc == SHOAL_EPARSE
-               ? err_set(why, SHOAL_ECORRUPT, DESCRIPTION " in the store is lost or damaged")
+               ? err_set(why, SHOAL_ECORRUPT, SLEEP_DESCRIPTION " in the store is lost or damaged")
                : rc;
 }
 
 enum shoal_err sleep_store_remove(struct sleep_store *s, struct errbuf *why)
 {
     SCOPED(backup_parts_release) struct backup_parts parts = { .list = NULL };
-    TRY(remove_object(&s->base, DESCRIPTION, why));
-    const enum shoal_err rc = backup_parts_load(&s->base, PARTS, &parts, why);
+    TRY(remove_object(&s->base, SLEEP_DESCRIPTION, why));
+    const enum shoal_err rc = backup_parts_load(&s->base, SLEEP_PARTS, &parts, why);
     if (rc == SHOAL_ECORRUPT) {
         char placed[SLEEP_OBJECT_NAME_MAX];
         (void)place(&s->base, "*", placed);
@@ -189,5 +187,5 @@ enum shoal_err sleep_store_remove(struct sleep_store *s, struct errbuf *why)
     }
     TRY(rc);
     TRY(backup_parts_remove(&parts, &s->base, why));
-    return remove_object(&s->base, PARTS, why);
+    return remove_object(&s->base, SLEEP_PARTS, why);
 }

@@ -21,6 +21,8 @@ struct sleep_store {
     uint64_t object;
 };
 
+#define SLEEP_PARTS "parts.json"
+#define SLEEP_DESCRIPTION "collection.json"
 #define SLEEP_OBJECT_NAME_MAX 128
 /* Gives the name in the store of the snapshot's object that is called `last`. */
 void sleep_store_name(uint64_t object, const char *last, char out[SLEEP_OBJECT_NAME_MAX]);

@@ -82,6 +82,18 @@ static enum shoal_err save(struct sync *s, struct errbuf *why)
 
 /* --- new entries ------------------------------------------------------------------------------ */
 
+/* A snapshot that is listed anew may be older than the store's key. */
+static enum shoal_err find_encryption(struct sync *s, struct sleep_store *objects,
+                                      struct sleep_copy *copy, struct errbuf *why)
+{
+    SCOPED(backup_parts_release) struct backup_parts parts = { .list = NULL };
+    const enum shoal_err rc = store_keys_have_master(&s->t->keys)
+                                  ? sleep_store_load(objects, copy->sha256, &parts, why)
+                                  : SHOAL_OK;
+    copy->is_encrypted = cipher_key_is_set(&parts.key);
+    return rc == SHOAL_ECORRUPT ? SHOAL_OK : rc; /* The scrub tells of that. */
+}
+
 static enum shoal_err add_entry(struct sync *s, const struct catalog_collection *c,
                                 const struct catalog_sleep *sleep, uint64_t bytes,
                                 struct errbuf *why)
@@ -99,6 +111,7 @@ static enum shoal_err add_entry(struct sync *s, const struct catalog_collection 
                                .bytes = bytes,
                                .is_detached = !s->is_owner };
     memcpy(copy.sha256, sleep->sha256, sizeof(copy.sha256));
+    TRY(find_encryption(s, &objects, &copy, why));
     s->is_changed = true;
     return sleep_index_add(&s->index, copy);
 }

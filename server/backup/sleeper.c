@@ -128,6 +128,7 @@ static enum shoal_err fall_asleep(struct sleeper *s, const struct catalog_collec
     uint64_t sent = 0;
     TRY(snapshots_check_sealing(s->config->snapshots, why));
     TRY(backup_target_check_expiry(s->target, why));
+    TRY(store_keys_check_ready(&s->target->keys, why));
     buf_init(&command, CATALOG_COMMAND_MAX);
     (void)catalog_command_close(&command, name, c->revision, object);
     TRY(directory_propose_printed(s->config->directory, &command, deadline_ns, &revision, why));

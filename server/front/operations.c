@@ -24,7 +24,7 @@ extern const struct handler get_status_handler, get_caller_handler, resource_han
     rotate_key_handler, revoke_key_handler, optimize_collection_handler, verify_collection_handler,
     sleep_collection_handler, wake_collection_handler, verify_backups_handler, erase_points_handler,
     publish_collection_handler, withdraw_publication_handler, attach_publication_handler,
-    detach_publication_handler, list_publications_handler;
+    detach_publication_handler, list_publications_handler, rotate_master_key_handler;
 
 const char *const option_names[OPTIONS_LEN] = { "wait",           "ordering", "timeout",
                                                 "consistency",    "priority", "checksum",
@@ -326,6 +326,8 @@ static const struct operation rows[] = {
       .handler = &create_backup_handler },
     { "verify_backups", "POST", "/v1/snapshots/verify", NEEDS_OPERATOR, OPTION_TIMEOUT, SLOW,
       .handler = &verify_backups_handler },
+    { "rotate_master_key", "POST", "/v1/snapshots/rotate-key", NEEDS_OPERATOR, OPTION_TIMEOUT, SLOW,
+      .handler = &rotate_master_key_handler },
     { "restore_backup", "POST", "/v1/snapshots/{s}/restore", NEEDS_OPERATOR, OPTION_TIMEOUT, SLOW,
       .handler = &restore_backup_handler },
     { "delete_backup", "DELETE", "/v1/snapshots/{s}", NEEDS_OPERATOR, OPTION_TIMEOUT, SLOW,

@@ -202,8 +202,9 @@ static enum shoal_err install(const struct shard_config *config, const struct sh
     if (from->sealed != NULL) {
         return sealed_install(config, from->sealed, true, cancel, out, why);
     }
-    return from->is_spool ? sealed_spool_install(config, &from->members, cancel, out, why)
-                          : shard_snapshot_install(config, &from->members, cancel, out, why);
+    return from->is_spool
+               ? sealed_spool_install(config, &from->members, &from->key, cancel, out, why)
+               : shard_snapshot_install(config, &from->members, cancel, out, why);
 }
 
 static enum shoal_err make(struct node_restores *r, const struct shard_config *config,

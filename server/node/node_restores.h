@@ -35,6 +35,7 @@ SHOAL_MUST_CHECK enum shoal_err node_restore_put(struct node_restores *r, uint64
 struct shard_material {
     struct snapshot_source members;     /* Without `read` they are the pieces that were put. */
     bool is_spool;                      /* The members are those of sealed_spool.h. */
+    struct cipher_key key;              /* of the spool */
     const struct sealed_source *sealed; /* It takes the place of the members. May be NULL. */
 };
 /* Makes the shard aside. */

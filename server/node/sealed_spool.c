@@ -5,6 +5,7 @@
 #include "base/mem.h"
 #include "base/order.h"
 #include "base/thread.h"
+#include "shard/blocks/block_cipher.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -198,8 +199,8 @@ static enum shoal_err read_ranges(struct range_source *base, struct range_get *g
 
 enum shoal_err sealed_spool_install(const struct shard_config *config,
                                     const struct snapshot_source *members,
-                                    const atomic_bool *cancel, struct snapshot_info *out,
-                                    struct errbuf *why)
+                                    const struct cipher_key *key, const atomic_bool *cancel,
+                                    struct snapshot_info *out, struct errbuf *why)
 {
     SCOPED(buf_release) struct buf head = buf_make(SEALED_HEAD_BYTES_MAX);
     SCOPED(buf_release) struct buf list = buf_make(SPOOL_LIST_BYTES_MAX);
@@ -208,7 +209,11 @@ enum shoal_err sealed_spool_install(const struct shard_config *config,
     struct spool_source objects = { .base.read = read_ranges,
                                     .members = members,
                                     .list = buf_slice(&list) };
-    const struct sealed_source source = { .head = buf_slice(&head), .place.source = &objects.base };
+    SCOPED(block_cipher_wipe) struct block_cipher cipher = {};
+    const struct sealed_source source = {
+        .head = buf_slice(&head),
+        .place = { .source = &objects.base, .codec = block_cipher_init(&cipher, key) },
+    };
     mutex_init(&objects.mutex);
     const enum shoal_err rc = sealed_install(config, &source, true, cancel, out, why);
     mutex_release(&objects.mutex);

@@ -11,6 +11,7 @@
 #ifndef SHOAL_SERVER_NODE_SEALED_SPOOL_H
 #define SHOAL_SERVER_NODE_SEALED_SPOOL_H
 
+#include "base/cipher.h"
 #include "base/digest.h"
 #include "shard/sealed/sealed.h"
 
@@ -57,6 +58,7 @@ SHOAL_MUST_CHECK enum shoal_err sealed_spool_send(const struct sealed_source *so
 /* Runs sealed_install for a new shard on the members of a spool. */
 SHOAL_MUST_CHECK enum shoal_err sealed_spool_install(const struct shard_config *config,
                                                      const struct snapshot_source *members,
+                                                     const struct cipher_key *key,
                                                      const atomic_bool *cancel,
                                                      struct snapshot_info *out, struct errbuf *why);
 

@@ -5,6 +5,7 @@
 #include "server/node/node_pictures.h"
 #include "server/node/node_private.h"
 #include "server/node/node_restores.h"
+#include "shard/blocks/block_cipher.h"
 
 #include <assert.h>
 #include <inttypes.h>
@@ -23,7 +24,32 @@ struct picture_request {
     struct sleep_turn wanted;
     struct snapshot_known known;
     bool seals, is_publication;
+    struct cipher_key key;
 };
+
+/* Nodes have no master key, so a collection's key comes with each call that needs it. */
+static void write_key(struct json_writer *w, const void *key)
+{
+    char text[CIPHER_KEY_HEX_LEN + 1];
+    cipher_key_print(key, text);
+    json_put_str(w, text);
+}
+
+static enum shoal_err take_key(struct json_reader *r, struct json_value v, void *out)
+{
+    struct slice text;
+    return json_string(v, &text) && cipher_key_parse(text, out) ? SHOAL_OK
+                                                                : json_wrong(r, v, "a key");
+}
+
+static const struct json_type key_type = { .size = sizeof(struct cipher_key),
+                                           .write = write_key,
+                                           .take = take_key };
+
+static struct cipher_key key_of(const struct shard_files *f)
+{
+    return f->key != NULL ? *f->key : (struct cipher_key){};
+}
 
 static enum shoal_err answer_snapshot(void *node, struct rpc_call *call, struct errbuf *why)
 {
@@ -37,7 +63,9 @@ static enum shoal_err answer_snapshot(void *node, struct rpc_call *call, struct 
         TRY(node__check_zones(h, call->exchange->zone, false, why));
     }
     TRY(node_sleep_catch_up(h, request->wanted, call->deadline_ns, why));
-    const struct seal_config seal = { .is_publication = request->is_publication,
+    SCOPED(block_cipher_wipe) struct block_cipher cipher = {};
+    const struct seal_config seal = { .codec = block_cipher_init(&cipher, &request->key),
+                                      .is_publication = request->is_publication,
                                       .deadline_ns = call->deadline_ns };
     TRY(request->seals
             ? node_picture_seal(n->pictures, node_shard_get(h), &seal, &out->id, &info, why)
@@ -53,6 +81,11 @@ static enum shoal_err answer_snapshot(void *node, struct rpc_call *call, struct 
     return SHOAL_OK;
 }
 
+static bool has_picture_key(const void *request)
+{
+    return cipher_key_is_set(&((const struct picture_request *)request)->key);
+}
+
 static const struct json_key request_keys[] = {
     { JSON_FIELD("shard", struct picture_request, shard), .required = true },
     { JSON_FIELD("turn", struct picture_request, wanted.turn) },
@@ -61,6 +94,8 @@ static const struct json_key request_keys[] = {
     { JSON_FIELD_LIST("known", struct picture_request, known.stamps, known.len, json_u64_type) },
     { JSON_FIELD("seals", struct picture_request, seals), .if_empty = JSON_LEFT_OUT },
     { JSON_FIELD("publishes", struct picture_request, is_publication), .if_empty = JSON_LEFT_OUT },
+    { JSON_FIELD_AS("key", struct picture_request, key, key_type), .is_checked = true,
+      .if_empty = JSON_LEFT_OUT, .is_there = has_picture_key },
 };
 static const struct json_type request_type = { JSON_OBJECT_TYPE(struct picture_request,
                                                                 request_keys) };
@@ -102,11 +137,18 @@ static enum shoal_err answer_restore(void *node, struct rpc_call *call, struct e
                         call->deadline_ns, call->reply, why);
 }
 
+static bool has_spool_key(const void *request)
+{
+    return cipher_key_is_set(&((const struct install_request *)request)->source.key);
+}
+
 static const struct json_key restore_keys[] = {
     { JSON_FIELD("shard", struct install_request, shard), .required = true },
     { NODE_PICTURE_MEMBERS(struct install_request, source.members.members,
                            source.members.members_len) },
     { JSON_FIELD("spool", struct install_request, source.is_spool), .if_empty = JSON_LEFT_OUT },
+    { JSON_FIELD_AS("key", struct install_request, source.key, key_type), .is_checked = true,
+      .if_empty = JSON_LEFT_OUT, .is_there = has_spool_key },
 };
 static const struct json_type restore_type = { JSON_OBJECT_TYPE(struct install_request,
                                                                 restore_keys) };
@@ -161,8 +203,8 @@ static enum shoal_err pass_piece(struct shard_files *f, enum wire_kind kind,
 enum shoal_err shard_files_begin(struct shard_files *f, uint64_t shard, struct shard_picture *out,
                                  struct errbuf *why)
 {
-    const struct picture_request request = { shard, f->turn, f->known, f->seals,
-                                             f->is_publication };
+    const struct picture_request request = { shard,    f->turn,           f->known,
+                                             f->seals, f->is_publication, key_of(f) };
     struct arena arena = arena_make(REPLY_ARENA_MAX);
     const struct rpc_call call = { &node_snapshot_rpc, &request, out, .arena = &arena };
     *out = (struct shard_picture){ 0 };
@@ -255,5 +297,6 @@ enum shoal_err shard_files_unseal(struct shard_files *f, uint64_t shard,
         return ask_to_install(&i, why);
     }
     i.request.source.is_spool = true;
+    i.request.source.key = key_of(f);
     return sealed_spool_send(source, install_members, &i, why);
 }

@@ -25,6 +25,7 @@ struct shard_files {
     /* Its picture is a spool (sealed_spool.h), which needs CLUSTER_0_7. */
     bool seals;
     bool is_publication;
+    const struct cipher_key *key; /* of a spool, in either direction; NULL or zeroed: none */
 };
 
 struct shard_picture {

@@ -63,6 +63,8 @@ struct options {
     const char *publication_roots; /* one a line; NULL: none */
     const char *backup_to;         /* NULL: <data>/backups */
     uint64_t backup_every_ms;      /* 0: when asked */
+    const char *master_key_file;   /* NULL: none, as for the next */
+    const char *master_key_command;
     uint64_t backup_keep;
     uint64_t sleep_after_ms; /* 0: when asked */
     const char *log_level;

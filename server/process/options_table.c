@@ -319,6 +319,17 @@ static const struct config_option rows[] = {
       .in_lines = true,
       .help = "Allows publishing to and attaching from within /DIR, s3://BUCKET/PREFIX or "
               "https://HOST/PATH; any allows all. May be given several times." },
+    { .key = "master-key-file",
+      .kind = CONFIG_STRING,
+      .value = "FILE",
+      .section = "Backups",
+      .help = "Encrypts backups and sleeping collections under the master key in this file, which "
+              "has 64 hexadecimal digits. Further lines have earlier keys." },
+    { .key = "master-key-command",
+      .kind = CONFIG_STRING,
+      .value = "COMMAND",
+      .section = "Backups",
+      .help = "A shell command that prints the same, in the place of the file." },
     { .key = "sleep-after",
       .kind = CONFIG_DURATION_MS,
       .fallback = "0ms",

@@ -273,6 +273,7 @@ static enum shoal_err open_backups(struct process *p, struct errbuf *why)
         .keep = (uint32_t)o->backup_keep,
         .takes_sleepers = o->backup_to != NULL,
         .sleep_after_ms = o->sleep_after_ms,
+        .key_source = { .file = o->master_key_file, .command = o->master_key_command },
         .snapshots = engine_snapshots(p->engine),
         .gateway = engine_gateway(p->engine),
         .directory = engine_directory(p->engine),
@@ -282,7 +283,8 @@ static enum shoal_err open_backups(struct process *p, struct errbuf *why)
         .metrics = p->metrics,
     };
     const enum shoal_err rc = backups_new(&config, &p->backups, why);
-    return rc == SHOAL_OK ? rc : err_prefix(why, rc, "--backup-to");
+    const bool has_key = o->master_key_file != NULL || o->master_key_command != NULL;
+    return rc == SHOAL_OK ? rc : err_prefix(why, rc, "%s", has_key ? "backups" : "--backup-to");
 }
 
 enum shoal_err process__open_server(struct process *p, const char *program, struct errbuf *why)

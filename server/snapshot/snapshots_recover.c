@@ -355,6 +355,7 @@ static enum shoal_err send_shard(const struct recovering *r, struct shard_files 
 {
     if (r->image != NULL) {
         const struct sealed_source sealed = { r->image->head->shards[i].head, r->image->place };
+        f->key = r->image->key;
         return shard_files_unseal(f, id, &sealed, why);
     }
     struct shard_source from = { .archive = r->archive, .shard = &r->from->shards[i] };

@@ -5,6 +5,7 @@
 #ifndef SHOAL_SERVER_SNAPSHOT_SNAPSHOTS_SEALED_H
 #define SHOAL_SERVER_SNAPSHOT_SNAPSHOTS_SEALED_H
 
+#include "base/cipher.h"
 #include "server/gateway/collection_head.h"
 #include "server/node/sealed_spool.h"
 #include "server/snapshot/snapshots.h"
@@ -21,7 +22,8 @@ struct sealed_batch {
 
 struct seal_order {
     struct slice collection;
-    bool is_publication; /* as in struct seal_config */
+    bool is_publication;   /* as in struct seal_config */
+    struct cipher_key key; /* encrypts the objects; zeroed: they have checksums */
     /* Stores the objects that its store lacks. If a node fails or the collection changes, sealing
      * begins anew, so the head need not name all that were stored. */
     enum shoal_err (*store)(void *arg, const struct sealed_batch *batch, struct errbuf *why);
@@ -41,6 +43,7 @@ SHOAL_MUST_CHECK enum shoal_err snapshots_seal(struct snapshots *s, const struct
 struct sealed_image {
     const struct collection_head *head;
     struct block_place place;
+    const struct cipher_key *key; /* of the place's codec; only waking needs it */
 };
 
 typedef enum shoal_err image_use_fn(void *arg, const struct sealed_image *image,

@@ -229,6 +229,7 @@ static enum shoal_err take_from(struct taking *t, const struct catalog_shard *sh
     f.turn = t->turn;
     f.seals = t->sealing != NULL;
     f.is_publication = f.seals && t->sealing->order->is_publication;
+    f.key = f.seals ? &t->sealing->order->key : NULL;
     f.known = (struct snapshot_known){ hash64_seeded(&node, sizeof(node), number), stamps,
                                        kept_len };
     rc = shard_files_begin(&f, shard->id, &p, why);

@@ -28,7 +28,7 @@ static const struct table_column columns[3] = { [2].cut = TABLE_CUT_END };
 static void put_backup(struct cli_table *t, struct json_value backup)
 {
     SCOPED(buf_release) struct buf names = buf_make(LIST_BYTES_MAX);
-    cli_format(&names, backup, "{collections:join }");
+    cli_format(&names, backup, "{collections:join }[{encrypted}  (encrypted)]");
     TABLE_PUT(t, backup, "{name|?}", "{bytes:size}");
     table_put_with(t, buf_slice(&names), slice_from_str(state_of(backup)));
 }
@@ -36,7 +36,8 @@ static void put_backup(struct cli_table *t, struct json_value backup)
 static void put_sleeper(struct cli_table *t, struct json_value copy)
 {
     TABLE_PUT(t, copy, "{name|?}", "{bytes:size}",
-              "{collection|?} ({state|?}[{damaged}, damaged]; {points:n} points of "
+              "{collection|?} ({state|?}[{damaged}, damaged][{encrypted}, encrypted]; {points:n} "
+              "points of "
               "{slept|?}[{own}|; cluster {cluster|?}])");
 }
 
@@ -113,6 +114,18 @@ static int verify(struct cli *cli)
     return json_is_true(reply.result, "sound") ? CLI_OK : CLI_FAILED;
 }
 
+static int rotate_key(struct cli *cli)
+{
+    SCOPED(cli_reply_release) struct cli_reply reply = { 0 };
+    CLI_TRY(cli_send(cli, &reply));
+    if (cli_wants_json(cli)) {
+        return cli_print_json(reply.result);
+    }
+    cli_print(reply.result,
+              "rotated {stores:n} store{stores:s} to the master key with the id {master_key_id}\n");
+    return CLI_OK;
+}
+
 static void put_count(double count, const char *one, const char *many, const char *behind)
 {
     printf("%.0f %s%s", count, count == 1 ? one : many, behind);
@@ -174,6 +187,8 @@ static const struct cli_form forms[] = {
     { "snapshot adopt", "takes over a store that has another cluster's backups, and makes a backup",
       .run = create, .route = "POST /v1/snapshots",
       .body = CLI_BODY({ "adopt", .json = "true" }, { "partial", .option = "partial" }) },
+    { "snapshot rotate-key", "puts the encrypted stores under the server's first master key",
+      .run = rotate_key, .route = "POST /v1/snapshots/rotate-key" },
     { 0 },
 };
 
@@ -182,6 +197,6 @@ const struct cli_command cli_snapshot_command = {
     .synonym = "backup",
     .forms = { forms },
     .usage = "snapshot create [NAME] | list | sleeping | verify | restore ID [NAME] | "
-             "restore-tenants ID | delete ID | adopt",
+             "restore-tenants ID | delete ID | adopt | rotate-key",
     .timeout_ms = 3600000,
 };

@@ -67,6 +67,8 @@ static const struct json_key summary_keys[] = {
       .description = "Whether the name `latest` refers to it." },
     { JSON_FIELD("detached", struct backup_summary, of.is_detached),
       .description = "The store was another cluster's, so it never becomes `latest`." },
+    { JSON_FIELD("encrypted", struct backup_summary, of.is_encrypted),
+      .description = "Whether all of it is encrypted." },
     { JSON_FIELD("cluster", struct backup_summary, cluster), .if_empty = JSON_AS_NULL,
       .description = "The id of the cluster that made it, if it is known." },
     { JSON_FIELD_LIST("collections", struct backup_summary, collections, collections_len,
@@ -116,6 +118,7 @@ static enum shoal_err summarise(struct arena *arena, struct backup_summary *s)
         if (b->collections[i].is_damaged) {
             s->damaged[s->damaged_len++] = b->collections[i].name;
         }
+        s->of.is_encrypted &= b->collections[i].bytes == 0 || b->collections[i].is_encrypted;
         s->bytes += b->collections[i].bytes;
     }
     if (b->cluster != 0) {
@@ -146,6 +149,8 @@ static const struct json_key copy_keys[] = {
     { JSON_FIELD_AS("state", struct copy_summary, of.state, copy_state_type) },
     { JSON_FIELD("damaged", struct copy_summary, of.is_damaged),
       .description = "Whether the store has lost some of it." },
+    { JSON_FIELD("encrypted", struct copy_summary, of.is_encrypted),
+      .description = "Whether it is encrypted." },
     { JSON_FIELD_AS("slept", struct copy_summary, slept_s, json_time_type),
       .description = "When the collection was put to sleep." },
     { JSON_FIELD("points", struct copy_summary, of.points),
@@ -328,6 +333,33 @@ const struct handler verify_backups_handler = {
     .reply = &verified_type,
     .precondition = has_backups,
     .run = verify_backups,
+};
+
+/* --- rotate ----------------------------------------------------------------------------------- */
+
+static const struct json_key rotated_keys[] = {
+    { JSON_FIELD("master_key_id", struct key_rotation, master_key),
+      .description =
+          "The id of the master key that the stores need from now on. It is no secret." },
+    { JSON_FIELD("stores", struct key_rotation, stores),
+      .description = "The number of this gateway's stores." },
+};
+static const struct json_type rotated_type = { JSON_OBJECT_TYPE(struct key_rotation,
+                                                                rotated_keys) };
+
+static enum shoal_err rotate_master_key(struct call *call, const void *request, void *reply)
+{
+    (void)request;
+    return backups_rotate_key(call->service->config.backups, call_patient_deadline(call), reply,
+                              &call->why);
+}
+
+const struct handler rotate_master_key_handler = {
+    .summary =
+        "Reads the master keys again, and puts each store under the first. It sends no data.",
+    .reply = &rotated_type,
+    .precondition = has_backups,
+    .run = rotate_master_key,
 };
 
 /* --- restore and delete ----------------------------------------------------------------------- */
