@@ -122,6 +122,19 @@ static enum shoal_err read_file(const char *path, struct key_text *out, struct e
     return fd < 0 ? err_errno(why, errno, "it cannot be read") : read_text(fd, out, why);
 }
 
+static enum shoal_err read_source(const struct key_source *source, struct key_text *out,
+                                  struct errbuf *why)
+{
+    if (source->text == NULL) {
+        return source->file != NULL ? read_file(source->file, out, why)
+                                    : read_command(source->command, out, why);
+    }
+    out->len = slice_put(out->bytes, sizeof(out->bytes), 0, slice_from_str(source->text));
+    return source->text[out->len] == '\0'
+               ? SHOAL_OK
+               : err_set(why, SHOAL_ETOOBIG, "it has over %u bytes", TEXT_MAX);
+}
+
 /* Returns the line at *at without the blanks around it, and moves on. */
 static struct slice next_line(const struct key_text *text, size_t *at)
 {
@@ -142,8 +155,7 @@ static enum shoal_err read_keys(const struct key_source *source, struct master_k
                                 struct errbuf *why)
 {
     SCOPED(key_text_wipe) struct key_text text = {};
-    TRY(source->file != NULL ? read_file(source->file, &text, why)
-                             : read_command(source->command, &text, why));
+    TRY(read_source(source, &text, why));
     for (size_t at = 0, number = 1; at < text.len; number++) {
         const struct slice line = next_line(&text, &at);
         if (line.len == 0 || line.data[0] == '#') {
@@ -162,6 +174,11 @@ static enum shoal_err read_keys(const struct key_source *source, struct master_k
     return out->len > 0 ? SHOAL_OK : err_set(why, SHOAL_EINVAL, "it gives no key");
 }
 
+bool key_source_is_given(const struct key_source *source)
+{
+    return source->file != NULL || source->command != NULL || source->text != NULL;
+}
+
 enum shoal_err master_keys_load(const struct key_source *source, struct master_keys *out,
                                 struct errbuf *why)
 {
@@ -169,19 +186,30 @@ enum shoal_err master_keys_load(const struct key_source *source, struct master_k
     if (source->file != NULL && source->command != NULL) {
         return err_set(why, SHOAL_EINVAL, "give the master key by a file or a command, not both");
     }
-    if ((source->file == NULL && source->command == NULL) ||
-        read_keys(source, out, why) == SHOAL_OK) {
+    if (!key_source_is_given(source) || read_keys(source, out, why) == SHOAL_OK) {
         return SHOAL_OK;
     }
     master_keys_wipe(out);
     /* Neither is quoted, since a key may have been given in its place. */
     return err_prefix(why, SHOAL_EINVAL, "the %s of the master key",
-                      source->file != NULL ? "file" : "command");
+                      source->file != NULL      ? "file"
+                      : source->command != NULL ? "command"
+                                                : "text");
 }
 
 void master_keys_wipe(struct master_keys *keys)
 {
     explicit_bzero(keys, sizeof(*keys));
+}
+
+void master_keys_print(const struct master_keys *keys, char out[MASTER_KEYS_TEXT_MAX])
+{
+    for (size_t i = 0; i < keys->len; i++) {
+        cipher_key_print(&keys->list[i], out);
+        out += CIPHER_KEY_HEX_LEN;
+        *out++ = '\n';
+    }
+    *out = '\0';
 }
 
 /* --- wrapping --------------------------------------------------------------------------------- */

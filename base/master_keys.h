@@ -11,6 +11,7 @@
 #include "base/cipher.h"
 
 #define MASTER_KEYS_MAX 16U
+#define MASTER_KEYS_TEXT_MAX ((MASTER_KEYS_MAX * (CIPHER_KEY_HEX_LEN + 1)) + 1)
 #define MASTER_KEY_ID_LEN 16U
 #define WRAPPED_KEY_BYTES 97U
 
@@ -18,7 +19,9 @@
 struct key_source {
     const char *file;
     const char *command; /* for /bin/sh; it has half a minute */
+    const char *text;    /* what one of those has given to another process or module */
 };
+bool key_source_is_given(const struct key_source *source);
 
 /* A zeroed one has none. */
 struct master_keys {
@@ -31,6 +34,8 @@ SHOAL_MUST_CHECK enum shoal_err master_keys_load(const struct key_source *source
                                                  struct master_keys *out, struct errbuf *why);
 void master_keys_wipe(struct master_keys *keys);
 SCOPE_VALUE(struct master_keys, master_keys_wipe);
+/* Writes them as the text of a source. */
+void master_keys_print(const struct master_keys *keys, char out[MASTER_KEYS_TEXT_MAX]);
 /* Gives the public name of the first key, as errors tell it. */
 void master_keys_id(const struct master_keys *keys, char out[MASTER_KEY_ID_LEN + 1]);
 

@@ -49,6 +49,8 @@ struct embedded {
     struct peers *peers;
     struct engine *engine;
     struct backups *backups;
+    char *key_file, *key_command; /* of the master key; NULL: none, as for the next */
+    char *publication_keys;
     struct service *service;
     struct rest *rest;
     struct embedded_models *models;
@@ -199,6 +201,9 @@ static void embedded_close(struct backend *b)
     metrics_free(e->metrics);
     session_release(&e->session);
     temporary_directory_free(e->temporary);
+    mem_free(e->key_file);
+    mem_free(e->key_command);
+    mem_free(e->publication_keys);
     mem_free(e);
 }
 SCOPE_POINTER(struct backend, embedded_close);
@@ -210,6 +215,11 @@ static const struct backend_ops embedded_ops = {
     .stream = embedded_stream,
     .close = embedded_close,
 };
+
+static struct key_source master_keys_of(const struct embedded *e)
+{
+    return (struct key_source){ .file = e->key_file, .command = e->key_command };
+}
 
 static enum shoal_err open_engine(struct embedded *e, const char *dir, struct errbuf *why)
 {
@@ -225,6 +235,9 @@ static enum shoal_err open_engine(struct embedded *e, const char *dir, struct er
         .peers = e->peers,
         .module = e->models,
         .publication_roots = PUBLICATION_ANYWHERE,
+        .publication_keys = e->publication_keys != NULL
+                                ? (struct key_source){ .text = e->publication_keys }
+                                : master_keys_of(e),
         .metrics = e->metrics,
         .clock = e->clock,
         .rand = rand_system(),
@@ -249,8 +262,7 @@ static enum shoal_err open_backups(struct embedded *e, const char *dir, struct e
     (void)snprintf(url, sizeof(url), "file://%s/backups", dir);
     const struct backups_config config = {
         .url = place == NULL ? url : place,
-        .key_source = { .file = getenv("SHOALD_MASTER_KEY_FILE"),
-                        .command = getenv("SHOALD_MASTER_KEY_COMMAND") },
+        .key_source = master_keys_of(e),
         .snapshots = engine_snapshots(e->engine),
         .gateway = engine_gateway(e->engine),
         .directory = engine_directory(e->engine),
@@ -292,6 +304,7 @@ static enum shoal_err attach(struct embedded *e, const char *address, uint32_t t
 {
     struct attachment_record record =
         *(const struct attachment_record *)attachment_record_type.defaults;
+    record.is_encrypted = e->publication_keys != NULL;
     if (slice_put(record.address, sizeof(record.address), 0, slice_from_str(address)) <
         strlen(address)) {
         return err_set(why, SHOAL_EINVAL, "the address is too long");
@@ -299,6 +312,12 @@ static enum shoal_err attach(struct embedded *e, const char *address, uint32_t t
     return publications_attach(engine_publications(e->engine), SLICE_LIT(PUBLICATION_COLLECTION),
                                &record,
                                deadline_in(e, timeout_ms > 0 ? timeout_ms : OPEN_TIMEOUT_MS), why);
+}
+
+static enum shoal_err keep_text(const char *text, char **out)
+{
+    *out = text == NULL ? NULL : mem_strdup(text);
+    return text != NULL && *out == NULL ? SHOAL_ENOMEM : SHOAL_OK;
 }
 
 /* `publication` is an address, or NULL. */
@@ -322,6 +341,9 @@ static enum shoal_err open_backend(const char *dir, const char *publication,
         TRY_PREFIX(temporary_directory_new(&e->temporary, why), why, "a temporary database");
         dir = temporary_directory_path(e->temporary);
     }
+    TRY(keep_text(getenv("SHOALD_MASTER_KEY_FILE"), &e->key_file));
+    TRY(keep_text(getenv("SHOALD_MASTER_KEY_COMMAND"), &e->key_command));
+    TRY(keep_text(publication != NULL ? options->api_key : NULL, &e->publication_keys));
     TRY_PREFIX(open_engine(e, dir, why), why, "file://%s", dir);
     TRY(publication != NULL ? attach(e, publication, options->timeout_ms, why) : SHOAL_OK);
     TRY_PREFIX(publication == NULL ? open_backups(e, dir, why) : SHOAL_OK, why, "file://%s", dir);

@@ -66,7 +66,6 @@ int shoal_open(const char *url, const struct shoal_options *options, struct shoa
     *out = NULL;
     struct errbuf err = { 0 };
     const struct shoal_options given = options != NULL ? *options : (struct shoal_options){ 0 };
-    const char *key = given.api_key;
     const bool chooses_models = given.providers != NULL || given.model != NULL ||
                                 given.no_local_models;
     const bool is_http = url != NULL &&
@@ -75,10 +74,10 @@ int shoal_open(const char *url, const struct shoal_options *options, struct shoa
     const bool is_publication = slice_begins(slice_from_str(url), PUBLICATION_SCHEME);
     const bool is_embedded = is_temporary || is_publication ||
                              (url != NULL && strncmp(url, "file://", 7) == 0);
+    const char *key = is_publication ? NULL : given.api_key; /* Its backend takes that one. */
     if (key != NULL && is_embedded) {
         return handle__finish(err_set(&err, SHOAL_EUNSUPPORTED,
-                                      "a %s has no API keys, only a server has",
-                                      is_publication ? "publication" : "data directory"),
+                                      "a data directory has no API keys, only a server has"),
                               &err, why);
     }
     struct shoal *db = mem_calloc(1, sizeof(*db));

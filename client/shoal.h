@@ -64,7 +64,9 @@ struct shoal;
 
 struct shoal_options {
     uint32_t timeout_ms; /* of each call; 0: 30,000 */
-    const char *api_key; /* of a server, whichever port; NULL: none; copied */
+    /* Of a server, whichever port. For an encrypted publication it is the content of the key file.
+     * NULL: none; copied. */
+    const char *api_key;
 
     /* The rest says where the engine of a data directory gets its models. */
 

@@ -265,7 +265,8 @@ static enum shoal_err open_parts(struct engine *e, const struct engine_config *c
     TRY(store_cache_new(&config->store_cache, config->data_dir, config->budget.disk_bytes_max,
                         &e->store_cache, why));
     TRY(open_gateway(e, config));
-    TRY(publications_new(e->gateway, config->publication_roots, &e->publications, why));
+    TRY(publications_new(e->gateway, config->publication_roots, config->publication_keys,
+                         &e->publications, why));
     return open_snapshots(e, config, why);
 }
 

@@ -13,6 +13,7 @@
 #define SHOAL_SERVER_ENGINE_H
 
 #include "base/err.h"
+#include "base/master_keys.h"
 #include "base/metrics.h"
 #include "server/directory/catalog_seat.h"
 #include "server/directory/directory.h"
@@ -52,7 +53,8 @@ struct engine_config {
     uint64_t erase_within_ms;          /* as in struct eraser_config */
     uint64_t replace_after_ms;         /* of nodes that stay away; 0: ENGINE_REPLACE_AFTER_MS */
     struct store_cache_config store_cache;
-    const char *publication_roots; /* as publication_place.h has them; NULL: none */
+    struct key_source publication_keys; /* is borrowed until the end */
+    const char *publication_roots;      /* as publication_place.h has them; NULL: none */
 };
 
 /* How long a node may be away until its replicas are made anew on others. */

@@ -72,7 +72,16 @@ static bool take_consistency(struct cli *cli)
 static int open_handle(struct cli *cli, const char *url, const struct shoal_options *settings,
                        char *why)
 {
-    int status = shoal_open(url, settings, &cli->db, why);
+    struct shoal_options own = *settings;
+    char keys[MASTER_KEYS_TEXT_MAX];
+    if (slice_begins(slice_from_str(url), PUBLICATION_SCHEME)) {
+        if (publication_keys(cli, keys) != CLI_OK) {
+            (void)snprintf(why, SHOAL_WHY_MAX, "the publication was not opened");
+            return SHOAL_E_INVALID;
+        }
+        own.api_key = keys[0] == '\0' ? NULL : keys;
+    }
+    int status = shoal_open(url, &own, &cli->db, why);
     if (status == SHOAL_E_OK && config_bool(cli->options, "partial")) {
         struct shoal *whole = cli->db;
         status = shoal_partial(whole, &cli->db, why);

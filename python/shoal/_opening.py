@@ -20,14 +20,20 @@ def connect(
     local_models: bool,
     model: str | None,
     shared: bool,
+    publication_keys: str | None,
 ) -> Connection:
     if providers is not None and not isinstance(providers, str):
         providers = " ".join(providers)
     url = resolve(url, timeout, api_key)
     if url.startswith(PUBLICATION):  # Any number of processes may read it, so `shared` holds.
+        if api_key is not None:
+            raise InvalidRequest("a publication has no API keys; an encrypted one takes `key_file`")
+        keys = publication_keys
         return PublicationConnection(
-            url, timeout, api_key, providers=providers, model=model, local_models=local_models
+            url, timeout, keys, providers=providers, model=model, local_models=local_models
         )
+    if publication_keys is not None:
+        raise InvalidRequest(f"`key_file` is for a publication, and none was found at {url}")
     if shared:
         if url == TEMPORARY:
             raise InvalidRequest("a temporary database cannot be shared; give a directory")

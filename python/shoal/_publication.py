@@ -54,12 +54,21 @@ class PublicationConnection(Connection):
         raise InvalidRequest("another process has opened the publication; open it again here")
 
 
+def keys_in(key_file: str | os.PathLike[str] | None) -> str | None:
+    """libshoal checks the text, and quotes none of it."""
+    if key_file is None:
+        return None
+    with open(os.path.expanduser(key_file), encoding="ascii", errors="replace") as file:
+        return file.read()
+
+
 def request_of(
-    address: str | os.PathLike[str], force: bool, grace: float | None
+    address: str | os.PathLike[str], force: bool, grace: float | None, keys: str | None = None
 ) -> dict[str, Any]:
     """The body of the request that publishes a collection."""
     name = os.fspath(address)
     if not name:
         raise InvalidRequest("a directory or s3://BUCKET/PREFIX is needed, not an empty text")
     whole = name if "://" in name else os.path.abspath(os.path.expanduser(name))
-    return {"address": whole, "force": force} | ({} if grace is None else {"grace_s": int(grace)})
+    given = {"grace_s": None if grace is None else int(grace), "keys": keys}
+    return {"address": whole, "force": force} | {k: v for k, v in given.items() if v is not None}

@@ -89,7 +89,12 @@ class Collection(
         return dict(self._call("GET", ""))
 
     def publish(
-        self, address: str | os.PathLike[str], *, force: bool = False, grace: float | None = None
+        self,
+        address: str | os.PathLike[str],
+        *,
+        force: bool = False,
+        grace: float | None = None,
+        key_file: str | os.PathLike[str] | None = None,
     ) -> dict[str, Any]:
         """Writes the collection to a directory or to ``s3://BUCKET/PREFIX``, and later only what
         has changed. :func:`open` reads it from there, or from a web server that has the directory.
@@ -99,8 +104,10 @@ class Collection(
 
         :param force: also publishes one that is ``local_only``, or not yet embedded or complete.
         :param grace: the seconds for which replaced objects stay; by default an hour.
+        :param key_file: has the key under which it is encrypted, and which its readers then need.
         """
-        return dict(self._call("POST", "/publish", _publication.request_of(address, force, grace)))
+        body = _publication.request_of(address, force, grace, _publication.keys_in(key_file))
+        return dict(self._call("POST", "/publish", body))
 
 
 class Database(Collection, Rollouts, TenantErasure):
@@ -271,6 +278,7 @@ def open(
     local_models: bool = True,
     model: str | None = None,
     shared: bool = False,
+    key_file: str | os.PathLike[str] | None = None,
 ) -> Database:
     """Opens a database.
 
@@ -291,10 +299,12 @@ def open(
     :param model: a directory's language model, as ``shoald --model`` takes it.
     :param shared: other processes may open the directory too, with the same arguments. They share
         one server, which runs in the background until the last of them has closed it.
+    :param key_file: has the key of an encrypted publication. A plain one is then refused.
     """
     if where is None:  # as from a variable of the environment that is not set
         raise InvalidRequest("where is None; for a temporary database, leave the argument out")
     url = url_of(TEMPORARY if where is _NOWHERE else where)
     chosen = _embedding.chosen(embedder, url)
-    connection = connect(url, timeout, api_key, providers, local_models, model, shared)
+    keys = _publication.keys_in(key_file)
+    connection = connect(url, timeout, api_key, providers, local_models, model, shared, keys)
     return Database(connection, url, chosen)

@@ -496,10 +496,11 @@ static enum shoal_err add_target(struct backup_targets *all, const struct backup
     mutex_init(&t->mutex);
     cond_init(&t->unlocked);
     TRY(store_keys_init(&t->keys, config->key_source, why));
-    enum shoal_err rc = t->url == NULL ? SHOAL_ENOMEM : take_zone(t, why);
-    for (const struct backup_target *other = all->list; other < t && rc == SHOAL_OK; other++) {
+    TRY_ALLOC(t->url);
+    TRY(take_zone(t, why));
+    for (const struct backup_target *other = all->list; other < t; other++) {
         if (strcmp(other->zone, t->zone) == 0 || strcmp(other->url, t->url) == 0) {
-            rc = err_set(why, SHOAL_EINVAL, "each zone has one store, and each store one zone");
+            return err_set(why, SHOAL_EINVAL, "each zone has one store, and each store one zone");
         }
     }
     /* The turns of the main store have the names that earlier versions give them. */
@@ -508,10 +509,10 @@ static enum shoal_err add_target(struct backup_targets *all, const struct backup
     const char *const turns[CHANNELS_LEN] = {
         [CHANNEL_BACKUPS] = t->url, [CHANNEL_SLEEP] = sleep_turn
     };
-    for (enum channel_use use = 0; use < CHANNELS_LEN && rc == SHOAL_OK; use++) {
-        rc = open_channel(t, use, turns[use], why);
+    for (enum channel_use use = 0; use < CHANNELS_LEN; use++) {
+        TRY(open_channel(t, use, turns[use], why));
     }
-    return rc;
+    return SHOAL_OK;
 }
 
 static struct slice next_line(const char **text)

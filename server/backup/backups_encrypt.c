@@ -16,7 +16,7 @@
 #define NAME_BYTES_MAX SLEEP_OBJECT_NAME_MAX
 static_assert(BACKUP_OBJECT_NAME_MAX <= NAME_BYTES_MAX, "all names fit");
 
-struct conversion {
+struct store_conversion {
     struct store_cipher *store;
     const atomic_bool *stopping;
     struct buf names; /* of NAME_BYTES_MAX each */
@@ -24,22 +24,22 @@ struct conversion {
     struct errbuf failure; /* the first one's, who sets has_failed */
 };
 
-static struct conversion begin_conversion(const struct backups_work *work)
+static struct store_conversion begin_conversion(const struct backups_work *work)
 {
     struct backup_target *t = work->site->target;
-    return (struct conversion){ .store = &t->channels[CHANNEL_BACKUPS].cipher,
-                                .stopping = &t->all->stopping,
-                                .names = buf_make(SIZE_MAX / 2) };
+    return (struct store_conversion){ .store = &t->channels[CHANNEL_BACKUPS].cipher,
+                                      .stopping = &t->all->stopping,
+                                      .names = buf_make(SIZE_MAX / 2) };
 }
 
-static void conversion_release(struct conversion *c)
+static void conversion_release(struct store_conversion *c)
 {
     buf_release(&c->names);
 }
-SCOPE_VALUE(struct conversion, conversion_release);
+SCOPE_VALUE(struct store_conversion, conversion_release);
 
 /* The buffer keeps a failure. */
-static void add_name(struct conversion *c, const char *name)
+static void add_name(struct store_conversion *c, const char *name)
 {
     char padded[NAME_BYTES_MAX] = "";
     (void)slice_put(padded, sizeof(padded), 0, slice_from_str(name));
@@ -48,7 +48,7 @@ static void add_name(struct conversion *c, const char *name)
 
 static bool convert_one(void *arg, size_t i, unsigned worker)
 {
-    struct conversion *c = arg;
+    struct store_conversion *c = arg;
     struct errbuf why = {};
     (void)worker;
     const enum shoal_err rc = atomic_load(c->stopping)
@@ -61,7 +61,7 @@ static bool convert_one(void *arg, size_t i, unsigned worker)
     return rc == SHOAL_OK;
 }
 
-static enum shoal_err convert_named(struct conversion *c, struct errbuf *why)
+static enum shoal_err convert_named(struct store_conversion *c, struct errbuf *why)
 {
     const struct pool_config config = { .name = "encrypt",
                                         .threads_len = BACKUP_CALLS_MAX - 1,
@@ -77,7 +77,7 @@ static enum shoal_err convert_named(struct conversion *c, struct errbuf *why)
 
 static enum shoal_err convert_backups(const struct backups_work *work, struct errbuf *why)
 {
-    SCOPED(conversion_release) struct conversion c = begin_conversion(work);
+    SCOPED(conversion_release) struct store_conversion c = begin_conversion(work);
     char name[BACKUP_OBJECT_NAME_MAX];
     add_name(&c, BACKUP_INDEX);
     add_name(&c, BACKUP_INDEX_COPY);
@@ -93,7 +93,7 @@ static enum shoal_err convert_backups(const struct backups_work *work, struct er
     return convert_named(&c, why);
 }
 
-static void add_sleeper(struct conversion *c, uint64_t object)
+static void add_sleeper(struct store_conversion *c, uint64_t object)
 {
     char name[SLEEP_OBJECT_NAME_MAX];
     sleep_store_name(object, SLEEP_PARTS, name);
@@ -106,7 +106,7 @@ static void add_sleeper(struct conversion *c, uint64_t object)
 static enum shoal_err convert_sleepers(const struct backups_work *work, struct sleep_index *listed,
                                        struct errbuf *why)
 {
-    SCOPED(conversion_release) struct conversion c = begin_conversion(work);
+    SCOPED(conversion_release) struct store_conversion c = begin_conversion(work);
     struct directory *d = work->site->backups->config.directory;
     TRY(directory_confirm(d, work->deadline_ns, why));
     TRY(sleep_index_load(work->store, work->arena, listed, why));

@@ -48,7 +48,7 @@ void store_keys_release(struct store_keys *k)
 
 bool store_keys_have_master(const struct store_keys *k)
 {
-    return k->source.file != NULL || k->source.command != NULL;
+    return key_source_is_given(&k->source);
 }
 
 struct store_key store_keys_known(struct store_keys *k)

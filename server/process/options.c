@@ -261,8 +261,13 @@ static void take(struct options *o)
     o->request_log_every = config_u64(c, "request-log-every");
     o->publication_roots = config_string(c, "publication-roots");
     o->backup_to = config_string(c, "backup-to");
-    o->master_key_file = config_string(c, "master-key-file");
-    o->master_key_command = config_string(c, "master-key-command");
+    o->master_keys.file = config_string(c, "master-key-file");
+    o->master_keys.command = config_string(c, "master-key-command");
+    o->publication_keys.file = config_string(c, "publication-key-file");
+    o->publication_keys.command = config_string(c, "publication-key-command");
+    if (!key_source_is_given(&o->publication_keys)) {
+        o->publication_keys = o->master_keys;
+    }
     o->backup_every_ms = config_u64(c, "backup-every");
     o->sleep_after_ms = config_u64(c, "sleep-after");
     o->backup_keep = config_u64(c, "backup-keep");

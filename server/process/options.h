@@ -6,6 +6,7 @@
 
 #include "base/config.h"
 #include "base/err.h"
+#include "base/master_keys.h"
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -63,8 +64,8 @@ struct options {
     const char *publication_roots; /* one a line; NULL: none */
     const char *backup_to;         /* NULL: <data>/backups */
     uint64_t backup_every_ms;      /* 0: when asked */
-    const char *master_key_file;   /* NULL: none, as for the next */
-    const char *master_key_command;
+    struct key_source master_keys;
+    struct key_source publication_keys; /* by default the same */
     uint64_t backup_keep;
     uint64_t sleep_after_ms; /* 0: when asked */
     const char *log_level;

@@ -131,6 +131,7 @@ static enum shoal_err open_engine(struct process *p, struct errbuf *why)
         .copy_bytes_per_s = o->copy_bytes_per_s,
         .replace_after_ms = o->replace_after_ms,
         .publication_roots = o->publication_roots,
+        .publication_keys = o->publication_keys,
         .scrub = { .bytes_per_s = o->scrub_bytes_per_s, .every_ms = o->scrub_every_ms },
     };
     TRY(store_cache_configure(o->config, &config.store_cache, why));
@@ -273,7 +274,7 @@ static enum shoal_err open_backups(struct process *p, struct errbuf *why)
         .keep = (uint32_t)o->backup_keep,
         .takes_sleepers = o->backup_to != NULL,
         .sleep_after_ms = o->sleep_after_ms,
-        .key_source = { .file = o->master_key_file, .command = o->master_key_command },
+        .key_source = o->master_keys,
         .snapshots = engine_snapshots(p->engine),
         .gateway = engine_gateway(p->engine),
         .directory = engine_directory(p->engine),
@@ -283,7 +284,7 @@ static enum shoal_err open_backups(struct process *p, struct errbuf *why)
         .metrics = p->metrics,
     };
     const enum shoal_err rc = backups_new(&config, &p->backups, why);
-    const bool has_key = o->master_key_file != NULL || o->master_key_command != NULL;
+    const bool has_key = key_source_is_given(&o->master_keys);
     return rc == SHOAL_OK ? rc : err_prefix(why, rc, "%s", has_key ? "backups" : "--backup-to");
 }
 

@@ -1,13 +1,17 @@
 #include "server/publication/publication.h"
 
 #include "base/mem.h"
+#include "base/order.h"
 #include "server/catalog/settings.h"
 #include "server/collection/collection_change.h"
 #include "server/collection/resolve.h"
 #include "server/gateway/collection_head.h"
+#include "shard/blocks/block_cipher.h"
 #include "shard/sealed/sealed.h"
 
 #define MAGIC "SHOALPB1"
+#define ENCRYPTED_MAGIC "SHOALPBE"
+#define KEY_PURPOSE "publication"
 #define MAGIC_LEN 8U
 #define PREFIX_LEN (MAGIC_LEN + PUBLICATION_STAMP_BYTES)
 /* The ids of shards lie above those that a catalog gives out, and are exact in JSON. */
@@ -59,10 +63,54 @@ static enum shoal_err clean_settings(struct slice text, struct arena *arena,
     return settings_print(out, printed);
 }
 
+/* --- keys ------------------------------------------------------------------------------------- */
+
+static bool is_encrypted(struct slice object)
+{
+    return object.len >= PREFIX_LEN && memcmp(object.data, ENCRYPTED_MAGIC, MAGIC_LEN) == 0;
+}
+
+static enum shoal_err unwrap_key(struct slice object, struct publication_cipher *c,
+                                 struct errbuf *why)
+{
+    const struct slice wrapped = slice_make(object.data + PREFIX_LEN,
+                                            min_u64(object.len - PREFIX_LEN, WRAPPED_KEY_BYTES));
+    const enum shoal_err rc = master_keys_unwrap(&c->masters, KEY_PURPOSE, wrapped, &c->own, why);
+    return rc == SHOAL_OK ? rc
+                          : err_prefix(why, rc, PUBLICATION_HEAD " is %s",
+                                       rc == SHOAL_EDENIED ? "encrypted" : "damaged");
+}
+
+void publication_cipher_wipe(struct publication_cipher *c)
+{
+    explicit_bzero(c, sizeof(*c));
+}
+
+enum shoal_err publication_cipher_find(struct slice former, const struct key_source *source,
+                                       struct publication_cipher *out, struct errbuf *why)
+{
+    *out = (struct publication_cipher){};
+    TRY(master_keys_load(source, &out->masters, why));
+    const enum shoal_err rc = is_encrypted(former) ? unwrap_key(former, out, why) : SHOAL_ENOTFOUND;
+    if (rc == SHOAL_ENOTFOUND && out->masters.len == 0) {
+        return SHOAL_OK;
+    }
+    if (rc == SHOAL_ENOTFOUND || (rc == SHOAL_ECORRUPT && out->masters.len > 0)) {
+        err_clear(why);
+        out->is_new = true;
+        return cipher_key_draw(&out->own.key, why);
+    }
+    return rc == SHOAL_OK
+               ? rc
+               : err_set(why, SHOAL_EDENIED, "%s; give that key, or withdraw the publication first",
+                         err_why(why, rc));
+}
+
 /* --- writing ---------------------------------------------------------------------------------- */
 
-enum shoal_err publication_encode(struct slice head, const struct rand_source *rand,
-                                  struct buf *out, struct errbuf *why)
+enum shoal_err publication_encode(struct slice head, const struct publication_cipher *cipher,
+                                  const struct rand_source *rand, struct buf *out,
+                                  struct errbuf *why)
 {
     SCOPED(arena_release) struct arena arena = arena_make(SETTINGS_ARENA_MAX);
     SCOPED(buf_release) struct buf text = buf_make(SETTINGS_TEXT_MAX);
@@ -76,9 +124,16 @@ enum shoal_err publication_encode(struct slice head, const struct rand_source *r
     h.cluster = 0;
     rand->fill(rand->arg, stamp, sizeof(stamp));
     TRY(collection_head_encode(&h, &plain));
-    TRY(buf_append(out, MAGIC, MAGIC_LEN));
+    TRY(buf_append(out, cipher->masters.len > 0 ? ENCRYPTED_MAGIC : MAGIC, MAGIC_LEN));
     TRY(buf_append(out, stamp, sizeof(stamp)));
-    return block_head_encode(NULL, buf_slice(&plain), out, NULL);
+    if (cipher->masters.len > 0) {
+        uint8_t wrapped[WRAPPED_KEY_BYTES];
+        TRY(master_keys_wrap(&cipher->masters, KEY_PURPOSE, &cipher->own, wrapped, why));
+        TRY(buf_append(out, wrapped, sizeof(wrapped)));
+    }
+    SCOPED(block_cipher_wipe) struct block_cipher room = {};
+    return block_head_encode(block_cipher_init(&room, &cipher->own.key), buf_slice(&plain), out,
+                             NULL);
 }
 
 /* --- reading ---------------------------------------------------------------------------------- */
@@ -119,36 +174,56 @@ static enum shoal_err read_head(struct slice stored, struct publication *p, stru
 {
     SCOPED(arena_release) struct arena arena = arena_make(SETTINGS_ARENA_MAX);
     struct collection_head h;
-    TRY(block_head_decode(NULL, stored, &p->head, NULL, why));
+    SCOPED(block_cipher_wipe) struct block_cipher room = {};
+    TRY(block_head_decode(block_cipher_init(&room, &p->key), stored, &p->head, NULL, why));
     TRY(collection_head_decode(buf_slice(&p->head), &arena, &h, why));
     p->published_s = h.taken_us / (NS_PER_S / 1000);
     TRY(read_collection(&h, &arena, &p->as, why));
     return read_shards(&h, p, why);
 }
 
-enum shoal_err publication_decode(struct slice object, struct slice name,
-                                  const struct rand_source *rand, struct publication **out,
-                                  struct errbuf *why)
+/* Leaves `out` zeroed for a plain one. */
+static enum shoal_err find_key(struct slice object, const struct publication_reading *reading,
+                               struct publication_cipher *out, struct errbuf *why)
 {
-    *out = NULL;
-    if (object.len < PREFIX_LEN || memcmp(object.data, MAGIC, MAGIC_LEN - 1) != 0) {
-        return SHOAL_ENOTFOUND;
+    if (is_encrypted(object)) {
+        TRY(master_keys_load(&reading->keys, &out->masters, why));
+        return unwrap_key(object, out, why);
     }
     if (memcmp(object.data, MAGIC, MAGIC_LEN) != 0) {
         return err_set(why, SHOAL_EUNSUPPORTED, "a later version of Shoal has published it");
     }
+    return reading->must_be_encrypted
+               ? err_set(why, SHOAL_EDENIED,
+                         PUBLICATION_HEAD " is not encrypted as it must be, so anybody may have "
+                                          "written it")
+               : SHOAL_OK;
+}
+
+enum shoal_err publication_decode(struct slice object, const struct publication_reading *reading,
+                                  struct publication **out, struct errbuf *why)
+{
+    SCOPED(publication_cipher_wipe) struct publication_cipher cipher = {};
+    const size_t start = PREFIX_LEN + (is_encrypted(object) ? WRAPPED_KEY_BYTES : 0);
+    *out = NULL;
+    if (object.len < PREFIX_LEN || memcmp(object.data, MAGIC, MAGIC_LEN - 1) != 0) {
+        return SHOAL_ENOTFOUND;
+    }
+    TRY(find_key(object, reading, &cipher, why));
     SCOPED(publication_unref) struct publication *p = mem_calloc(1, sizeof(*p));
     TRY_ALLOC(p);
     atomic_init(&p->refs, 1);
+    p->key = cipher.own.key;
     memcpy(p->stamp, object.data + MAGIC_LEN, sizeof(p->stamp));
     p->head = buf_make(PUBLICATION_HEAD_BYTES_MAX);
-    p->first_shard = (struct catalog_shard){ .id = FIRST_ID + (rand_u64(rand) % (FIRST_ID / 2)),
-                                             .replicas_len = 1 };
+    p->first_shard = (struct catalog_shard){
+        .id = FIRST_ID + (rand_u64(reading->rand) % (FIRST_ID / 2)), .replicas_len = 1
+    };
     p->as.shards = &p->first_shard;
-    p->as.name = mem_strndup(name.data, name.len);
+    p->as.name = mem_strndup(reading->name.data, reading->name.len);
     TRY_ALLOC(p->as.name);
-    const enum shoal_err rc = read_head(
-        slice_make(object.data + PREFIX_LEN, object.len - PREFIX_LEN), p, why);
+    const enum shoal_err rc = read_head(slice_make(object.data + start, object.len - start), p,
+                                        why);
     if (rc != SHOAL_OK) {
         return rc == SHOAL_ENOMEM || rc == SHOAL_EUNSUPPORTED
                    ? rc
@@ -168,8 +243,8 @@ static enum shoal_err read_object(const struct publication_place *place, uint64_
 }
 
 static enum shoal_err fetch(const struct publication_place *place, const struct publication *known,
-                            struct slice name, const struct rand_source *rand,
-                            struct publication **out, struct errbuf *why)
+                            const struct publication_reading *reading, struct publication **out,
+                            struct errbuf *why)
 {
     SCOPED(buf_release) struct buf bytes = buf_make(PUBLICATION_HEAD_BYTES_MAX);
     if (known != NULL) {
@@ -181,16 +256,16 @@ static enum shoal_err fetch(const struct publication_place *place, const struct 
         buf_reset(&bytes);
     }
     TRY(read_object(place, 0, &bytes, why));
-    return publication_decode(buf_slice(&bytes), name, rand, out, why);
+    return publication_decode(buf_slice(&bytes), reading, out, why);
 }
 
 enum shoal_err publication_fetch(const struct publication_place *place,
-                                 const struct publication *known, struct slice name,
-                                 const struct rand_source *rand, struct publication **out,
-                                 struct errbuf *why)
+                                 const struct publication *known,
+                                 const struct publication_reading *reading,
+                                 struct publication **out, struct errbuf *why)
 {
     *out = NULL;
-    const enum shoal_err rc = fetch(place, known, name, rand, out, why);
+    const enum shoal_err rc = fetch(place, known, reading, out, why);
     if (rc == SHOAL_ENOTFOUND) {
         err_clear(why);
         return err_set(why, rc, "there is no publication at %s", place->address);
@@ -216,5 +291,6 @@ void publication_unref(struct publication *p)
     mem_free(p->as.name);
     mem_free(p->as.settings);
     buf_release(&p->head);
+    cipher_key_wipe(&p->key);
     mem_free(p);
 }

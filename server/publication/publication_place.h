@@ -9,6 +9,7 @@
 #ifndef SHOAL_SERVER_PUBLICATION_PUBLICATION_PLACE_H
 #define SHOAL_SERVER_PUBLICATION_PUBLICATION_PLACE_H
 
+#include "base/master_keys.h"
 #include "base/publication_address.h"
 #include "server/backup/backup_store.h"
 
@@ -22,6 +23,7 @@ struct publication_access {
     const struct clock *clock;
     const struct rand_source *rand;
     const atomic_bool *cancel;
+    struct key_source keys; /* of the process, for encrypted publications */
 };
 
 /* SHOAL_EINVAL. */

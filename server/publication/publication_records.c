@@ -13,6 +13,9 @@ static const struct json_key attachment_keys[] = {
     { JSON_FIELD_OPT("max_age_s", struct attachment_record, max_age_s), .min = 2, .max = AGE_S_MAX,
       .description = "Reads are refused when no look has succeeded for so many seconds; 600 by "
                      "default." },
+    { JSON_FIELD_OPT("encrypted", struct attachment_record, is_encrypted),
+      .description = "With `true`, only an encrypted publication is served. Attaching one that is "
+                     "encrypted sets it." },
 };
 const struct json_type attachment_record_type = {
     JSON_OBJECT_TYPE(struct attachment_record, attachment_keys), .manner = JSON_OF_SETTINGS,

@@ -20,6 +20,7 @@
 struct attachment_record {
     char address[PUBLICATION_ADDRESS_MAX + 1];
     uint64_t every_s, max_age_s;
+    bool is_encrypted; /* A plain publication is refused. */
 };
 extern const struct json_type attachment_record_type;
 

@@ -12,6 +12,7 @@
 #include "server/directory/record_change.h"
 #include "server/gateway/sealed_shelf.h"
 #include "server/gateway/store_cache.h"
+#include "shard/blocks/block_cipher.h"
 
 #include <inttypes.h>
 
@@ -102,10 +103,24 @@ static void release_pin(struct publication_pin *pin)
 }
 SCOPE_VALUE(struct publication_pin, release_pin);
 
-/* An object that is missing may have been replaced, which the next request is to know. */
-static bool note_damage(void *attachment, bool is_first_try, struct errbuf *why)
+/* What the collection of one publication needs while it is open. */
+struct open_publication {
+    struct attachment *attachment; /* a reference */
+    struct block_cipher cipher;
+};
+
+static void free_open(void *arg)
 {
-    struct attachment *a = attachment;
+    struct open_publication *open = arg;
+    attachment_unref(open->attachment);
+    block_cipher_wipe(&open->cipher);
+    mem_free(open);
+}
+
+/* An object that is missing may have been replaced, which the next request is to know. */
+static bool note_damage(void *open, bool is_first_try, struct errbuf *why)
+{
+    struct attachment *a = ((struct open_publication *)open)->attachment;
     (void)is_first_try;
     job_wake(&a->looker);
     (void)err_prefix(why, SHOAL_ECORRUPT, "the publication at %s", a->place->address);
@@ -115,13 +130,18 @@ static bool note_damage(void *attachment, bool is_first_try, struct errbuf *why)
 static enum shoal_err load(void *arg, struct sealed_origin *out, struct errbuf *why)
 {
     const struct publication_pin *pin = arg;
+    struct open_publication *open = mem_calloc(1, sizeof(*open));
     (void)why;
+    TRY_ALLOC(open);
+    open->attachment = attachment_ref(pin->attachment);
     *out = (struct sealed_origin){
         .head = buf_make(PUBLICATION_HEAD_BYTES_MAX),
-        .place = { .source = pin->attachment->place->ranges, .prefix = PUBLICATION_OBJECTS },
+        .place = { .source = pin->attachment->place->ranges,
+                   .prefix = PUBLICATION_OBJECTS,
+                   .codec = block_cipher_init(&open->cipher, &pin->publication->key) },
         .note_damage = note_damage,
-        .free = attachment_unref,
-        .arg = attachment_ref(pin->attachment),
+        .free = free_open,
+        .arg = open,
     };
     return buf_append_slice(&out->head, buf_slice(&pin->publication->head));
 }
@@ -159,13 +179,17 @@ static enum shoal_err check_limit(const void *arg)
 
 static enum shoal_err fetch_within(const struct look_limit *limit,
                                    const struct publication_place *place, struct slice name,
+                                   const struct attachment_record *record,
                                    const struct publication *known, struct publication **out,
                                    struct errbuf *why)
 {
     struct work_meter meter = { .check = check_limit, .arg = limit };
+    const struct publication_reading reading = { .name = name,
+                                                 .rand = limit->all->access.rand,
+                                                 .keys = limit->all->access.keys,
+                                                 .must_be_encrypted = record->is_encrypted };
     work_begin(&meter);
-    return work_end(&meter,
-                    publication_fetch(place, known, name, limit->all->access.rand, out, why), why);
+    return work_end(&meter, publication_fetch(place, known, &reading, out, why), why);
 }
 
 /* Gives a reference to the present publication, if there is one. False: the looker rests. */
@@ -225,7 +249,8 @@ static enum shoal_err look(void *attachment, struct errbuf *why)
     if (!begin_look(a, &known)) {
         return SHOAL_OK;
     }
-    failure.code = fetch_within(&limit, a->place, slice_from_str(a->name), known, &found, &failure);
+    failure.code = fetch_within(&limit, a->place, slice_from_str(a->name), &a->record, known,
+                                &found, &failure);
     mutex_lock(&p->mutex);
     note_look(a, begun_ns, failure.code == SHOAL_OK ? found : NULL, &failure);
     mutex_unlock(&p->mutex);
@@ -537,8 +562,10 @@ enum shoal_err publications_attach(struct publications *p, struct slice name,
     SCOPED(buf_release) struct buf value = buf_make(RECORD_VALUE_MAX);
     TRY(check_attaching(p, name, record, why));
     TRY(publication_place_open(&p->access, &order, &place, why));
-    TRY(fetch_within(&limit, place, name, NULL, &found, why));
-    TRY(json_encode(&attachment_record_type, record, &value));
+    TRY(fetch_within(&limit, place, name, record, NULL, &found, why));
+    struct attachment_record kept = *record;
+    kept.is_encrypted = cipher_key_is_set(&found->key);
+    TRY(json_encode(&attachment_record_type, &kept, &value));
     TRY(record_put(directory_of(p), ATTACHMENT_KIND, name, buf_slice(&value), RECORD_ANY,
                    deadline_ns, why));
     return adopt(p, name, buf_slice(&value), begun_ns, found, why);
@@ -546,8 +573,8 @@ enum shoal_err publications_attach(struct publications *p, struct slice name,
 
 /* --- life ------------------------------------------------------------------------------------- */
 
-enum shoal_err publications_new(struct gateway *g, const char *roots, struct publications **out,
-                                struct errbuf *why)
+enum shoal_err publications_new(struct gateway *g, const char *roots, struct key_source keys,
+                                struct publications **out, struct errbuf *why)
 {
     const struct gateway_config *parts = gateway_parts(g);
     *out = NULL;
@@ -557,7 +584,8 @@ enum shoal_err publications_new(struct gateway *g, const char *roots, struct pub
     p->roots = mem_strdup(roots == NULL ? "" : roots);
     TRY_ALLOC(p->roots);
     p->gateway = g;
-    p->access = (struct publication_access){ p->roots, parts->clock, parts->rand, parts->stopping };
+    p->access = (struct publication_access){ p->roots, parts->clock, parts->rand, parts->stopping,
+                                             keys };
     p->tidier = (struct job){ .name = "publications",
                               .run = tidy,
                               .arg = p,

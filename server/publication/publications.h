@@ -18,9 +18,11 @@
 
 struct publications;
 
-/* It makes no request and starts no job. `roots` may be NULL, and is copied. SHOAL_EINVAL. */
+/* It makes no request and starts no job. `roots` may be NULL, and is copied. What `keys` points to
+ * outlives the result. SHOAL_EINVAL. */
 SHOAL_MUST_CHECK enum shoal_err publications_new(struct gateway *g, const char *roots,
-                                                 struct publications **out, struct errbuf *why);
+                                                 struct key_source keys, struct publications **out,
+                                                 struct errbuf *why);
 /* No request is under way, and the gateway is stopping. NULL is fine. */
 void publications_free(struct publications *p);
 const struct publication_access *publications_access(const struct publications *p);

@@ -15,6 +15,7 @@
 struct publishing {
     const struct publish_order *order;
     struct publication_ledger *ledger;
+    const struct publication_cipher *cipher;
     bool is_refused;
     _Atomic uint64_t sent_objects, sent_bytes;
 };
@@ -125,6 +126,7 @@ static enum shoal_err seal(struct publishing *p, struct buf *object, struct publ
     const struct publish_order *order = p->order;
     const struct seal_order sealing = { .collection = order->collection,
                                         .is_publication = true,
+                                        .key = p->cipher->own.key,
                                         .store = store_batch,
                                         .arg = p,
                                         .deadline_ns = order->deadline_ns };
@@ -137,7 +139,7 @@ static enum shoal_err seal(struct publishing *p, struct buf *object, struct publ
     for (size_t i = 0; i < head.shards_len; i++) {
         TRY(note_shard(p->ledger, head.shards[i].head, report, why));
     }
-    return publication_encode(buf_slice(&bytes), order->access->rand, object, why);
+    return publication_encode(buf_slice(&bytes), p->cipher, order->access->rand, object, why);
 }
 
 /* --- removing --------------------------------------------------------------------------------- */
@@ -158,11 +160,12 @@ static enum shoal_err take_back(struct publication_ledger *ledger, enum shoal_er
                                        err_why(&failure, rc));
 }
 
-static void remove_replaced(const struct publish_order *order, struct publication_ledger *ledger,
-                            struct publish_report *report)
+/* What was plain does not outlast the first encrypted publication. */
+static void remove_replaced(const struct publishing *p, struct publish_report *report)
 {
-    const uint64_t now_s = clock_wall_ns(order->access->clock) / NS_PER_S;
-    const uint64_t before_s = now_s - min_u64(order->grace_s, now_s);
+    struct publication_ledger *ledger = p->ledger;
+    const uint64_t now_s = clock_wall_ns(p->order->access->clock) / NS_PER_S;
+    const uint64_t before_s = now_s - min_u64(p->cipher->is_new ? 0 : p->order->grace_s, now_s);
     for (struct ledger_object *o = ledger->objects; o < ledger->objects + ledger->len; o++) {
         if (!o->is_used && (o->unused_s == 0 || o->unused_s > now_s)) {
             o->unused_s = now_s;
@@ -183,10 +186,13 @@ enum shoal_err publisher_run(const struct publish_order *order, struct publish_r
     SCOPED(publication_ledger_release)
     struct publication_ledger ledger = { .access = order->access, .place = order->place };
     SCOPED(buf_release) struct buf head = buf_make(PUBLICATION_HEAD_BYTES_MAX);
-    struct publishing p = { .order = order, .ledger = &ledger };
+    SCOPED(publication_cipher_wipe) struct publication_cipher cipher = {};
+    struct publishing p = { .order = order, .ledger = &ledger, .cipher = &cipher };
     struct place_version version;
     *out = (struct publish_report){ .points = 0 };
     TRY(publication_place_get(order->place, PUBLICATION_HEAD, &head, &version, why));
+    TRY(publication_cipher_find(buf_slice(&head), &order->keys, &cipher, why));
+    out->encrypted = cipher.masters.len > 0;
     TRY(publication_ledger_claim(&ledger, why));
     buf_reset(&head);
     const enum shoal_err sealed = seal(&p, &head, out, why);
@@ -199,7 +205,7 @@ enum shoal_err publisher_run(const struct publish_order *order, struct publish_r
     out->bytes += head.len;
     out->sent_objects = p.sent_objects + 1;
     out->sent_bytes = p.sent_bytes + head.len;
-    remove_replaced(order, &ledger, out);
+    remove_replaced(&p, out);
     return SHOAL_OK;
 }
 

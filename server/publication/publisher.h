@@ -18,7 +18,8 @@ struct publish_order {
     struct publication_place *place; /* opened for writing */
     struct snapshots *snapshots;
     struct slice collection;
-    uint64_t grace_s; /* Replaced objects stay so long, for readers of the former head. */
+    struct key_source keys; /* If it is given, the publication is encrypted. */
+    uint64_t grace_s;       /* Replaced objects stay so long, for readers of the former head. */
     /* May refuse the collection as it is now. It is asked when a shard has been sealed and before
      * that is sent, and a last time before the head. What was sent is then removed. */
     enum shoal_err (*allow)(void *arg, bool is_last, struct errbuf *why);
@@ -32,11 +33,13 @@ struct publish_report {
     uint64_t sent_objects, sent_bytes;
     uint64_t removed_objects;
     uint64_t kept_objects; /* replaced ones, which wait for a later publish */
+    bool encrypted;
     bool expires;          /* Some point has a time of expiry. */
     struct errbuf warning; /* It is published, but replaced objects could not be removed. */
 };
 
-/* SHOAL_ECONFLICT: another publisher is at work. The errors of snapshots_seal and of the place. */
+/* SHOAL_ECONFLICT: another publisher is at work. The errors of snapshots_seal, of
+ * publication_cipher_find, and of the place. */
 SHOAL_MUST_CHECK enum shoal_err publisher_run(const struct publish_order *order,
                                               struct publish_report *out, struct errbuf *why);
 /* Removes the head, and then all objects. *removed counts those. It may be repeated after a

@@ -436,3 +436,68 @@ def test_the_store_of_each_zone_has_its_own_key(
     with keyed(tmp_path / "b", store, NEW, args=args) as b:
         restore(b)
         assert (count(b, "open"), count(b, "kept")) == (2, 3)
+
+
+def publish(server: Shoald, place: pathlib.Path, **body: object) -> Any:
+    request = {"address": str(place), **body}
+    return server.ok("POST", "/v1/collections/plantedawake/publish", request)
+
+
+def export(place: pathlib.Path, home: pathlib.Path, **variables: str) -> str:
+    """Reads a publication by the command line, and returns its errors."""
+    return subprocess.run(
+        [BIN / "shoal", "--url", f"publication:{place}", "export", "documents", home / "out.jsonl"],
+        env={"HOME": str(home), "SHOALD_MODELS": "off", **variables}, capture_output=True,
+        text=True, timeout=scaled(60), check=False).stderr
+
+
+def test_a_publication_opens_only_with_its_key_which_can_be_rotated(
+    tmp_path: pathlib.Path, store: pathlib.Path
+) -> None:
+    place = tmp_path.resolve() / "www"
+    roots = ["--publication-roots", place]
+    reader_keys = give_keys(tmp_path / "reader", OTHER)
+    attach = ("PUT", "/v1/publications/p", {"address": str(place)})
+    latest = ("POST", "/collections/p/points/count?consistency=majority", {})
+    route = "/v1/collections/plantedawake/publish"
+    with (keyed(tmp_path / "a", store, OTHER, args=roots) as a,
+          Shoald(tmp_path / "b", args=[*roots, "--publication-key-file", reader_keys]) as b):
+        texts = plant(a)
+        assert not publish(a, place)["encrypted"] and shown(objects(place), texts)
+        plain = objects(place)
+        assert "not encrypted" in refusal(b, *attach[:2], {**attach[2], "encrypted": True})[1]
+        code, said = shoal(a, "publish", "plantedawake", str(place), "--key-command", f"echo {OLD}")
+        assert code == 0 and "encrypted" in said, said
+        before = objects(place)
+        assert not shown(before, [*texts, OLD.encode()])
+
+        status, said = refusal(b, *attach)
+        assert status == 403 and "needs the master key" in said
+        for body in ({}, {"encrypt": True}, {"keys": NEW}):
+            said = refusal(a, "POST", route, {"address": str(place), **body})[1]
+            assert "needs the master key" in said and objects(place) == before
+        give_keys(tmp_path / "reader", OLD)
+        b.ok(*attach)
+        assert found(b, "p")["vector"] == VECTOR and count(b, "p") == 7
+        assert "none was given" in export(place, tmp_path)
+        export(place, tmp_path, SHOALC_KEY_FILE=str(reader_keys))
+        assert (tmp_path / "out.jsonl").read_text().count("a plantedword") == 7
+
+        assert publish(a, place, keys=f"{NEW}\n{OLD}")["sent_objects"] == 1
+        assert "needs the master key" in refusal(b, *latest)[1]
+        give_keys(tmp_path / "reader", NEW)
+        assert count(b, "p") == 7
+
+        head = (place / "shoal.head").read_bytes()
+        for spoiled, text in ((head[:8] + bytes(16) + head[24:-1], "damaged"),
+                              (head[:8] + bytes(16) + head[24:60], "damaged"),
+                              (plain["shoal.head"], "not encrypted")):
+            (place / "shoal.head").write_bytes(spoiled)
+            assert text in refusal(b, *latest)[1]
+
+        assert publish(a, place, encrypt=True)["encrypted"]
+        give_keys(tmp_path / "reader", OTHER)
+        assert count(b, "p") == 7
+        a.ok("POST", "/collections/plantedawake/points/payload?wait=true",
+             {"points": [0], "payload": {"tenant": "plantedtenant"}})
+        assert "tenants" in refusal(a, "POST", route, {"address": str(place), "encrypt": True})[1]

@@ -14,6 +14,8 @@ from web_directory import WebDirectory
 pytestmark = pytest.mark.skipif(SLOWDOWN > 1, reason="Python would need the sanitizer, too")
 
 PROGRAM = """
+import os
+import pathlib
 import sys
 import pytest
 import shoal
@@ -38,6 +40,22 @@ for name, embedder in [("words", False), ("own", letters)]:
 
 with shoal.open(f"{web}/words", local_models=False) as db:
     assert db.search("harbour")[0].document == "harbour"
+key = pathlib.Path(root).with_name("key")
+key.write_text("a1" * 32)
+with shoal.open(embedder=False, local_models=False) as db:
+    db.add(["The safe opens at nine."], ids=["safe"])
+    assert db.publish(f"{root}/secret", key_file=key)["encrypted"]
+with shoal.open(f"{web}/secret", local_models=False, key_file=key) as db:
+    assert db.search("safe")[0].document == "safe"
+with pytest.raises(shoal.Error, match="needs the master key"):
+    shoal.open(f"{web}/secret", local_models=False)
+with pytest.raises(shoal.Error, match="not encrypted"):
+    shoal.open(f"{web}/words", local_models=False, key_file=key)
+os.environ["SHOALD_MASTER_KEY_FILE"] = str(key)
+with shoal.open(key.with_name("embedded"), embedder=False, local_models=False) as db:
+    db.snapshot()
+    assert len(db.rotate_master_key()) == 16
+assert (key.parent / "embedded/backups/index.json").read_bytes().startswith(b"SHOALEN1")
 with pytest.raises(shoal.NotFound, match="no publication"):
     shoal.open(f"publication:{web}/none")
 with shoal.open(server) as db:

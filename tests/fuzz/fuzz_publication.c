@@ -5,6 +5,7 @@
 
 #include <stdlib.h>
 
+#define KEY "000102030405060708090a0b0c0d0e0f101112131415161718191a1b1c1d1e1f"
 #define STAMPED "SHOALPB10123456789abcdef"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len);
@@ -16,23 +17,28 @@ static void must(bool holds)
     }
 }
 
-/* What is accepted can be published again, and is then the same. */
+/* What is accepted can be published again, encrypted, and is then the same. */
 static void read_head(struct slice object)
 {
     SCOPED(publication_unref) struct publication *p = NULL;
     SCOPED(publication_unref) struct publication *again = NULL;
     SCOPED(buf_release) struct buf written = buf_make(PUBLICATION_HEAD_BYTES_MAX);
     struct errbuf why = { 0 };
-    const enum shoal_err rc = publication_decode(object, SLICE_LIT("c"), rand_system(), &p, &why);
+    const struct publication_reading reading = { .name = SLICE_LIT("c"),
+                                                 .rand = rand_system(),
+                                                 .keys.text = KEY };
+    const enum shoal_err rc = publication_decode(object, &reading, &p, &why);
     if (rc != SHOAL_OK) {
         must(rc == SHOAL_ENOTFOUND || rc == SHOAL_ECORRUPT || rc == SHOAL_EUNSUPPORTED ||
-             rc == SHOAL_ENOMEM);
+             rc == SHOAL_ENOMEM || rc == SHOAL_EDENIED);
         return;
     }
     must(!p->as.zones.is_limited && p->packs_len > 0);
-    must(publication_encode(buf_slice(&p->head), rand_system(), &written, NULL) == SHOAL_OK);
-    must(publication_decode(buf_slice(&written), SLICE_LIT("c"), rand_system(), &again, NULL) ==
+    struct publication_cipher cipher;
+    must(publication_cipher_find(object, &reading.keys, &cipher, NULL) == SHOAL_OK);
+    must(publication_encode(buf_slice(&p->head), &cipher, rand_system(), &written, NULL) ==
          SHOAL_OK);
+    must(publication_decode(buf_slice(&written), &reading, &again, NULL) == SHOAL_OK);
     must(strcmp(p->as.settings, again->as.settings) == 0 && p->points == again->points);
 }
 

@@ -63,6 +63,17 @@ bool publication_is_named(const char *word)
             access(head, F_OK) == 0);
 }
 
+int publication_keys(const struct cli *cli, char out[MASTER_KEYS_TEXT_MAX])
+{
+    const struct key_source source = { .file = config_string(cli->options, "key-file"),
+                                       .command = config_string(cli->options, "key-command") };
+    SCOPED(master_keys_wipe) struct master_keys keys = {};
+    struct errbuf why = { 0 };
+    CLI_TRY(cli_report(master_keys_load(&source, &keys, &why), &why));
+    master_keys_print(&keys, out);
+    return CLI_OK;
+}
+
 /* --- publishing ------------------------------------------------------------------------------- */
 
 /* The server of folders may have been started by a command with other variables. The first entry
@@ -89,15 +100,20 @@ static struct json_kv environment_of(const struct cli *cli, const char *address)
 int publication_publish(const struct cli *cli, const char *address)
 {
     SCOPED(cli_reply_release) struct cli_reply reply = { 0 };
+    char keys[MASTER_KEYS_TEXT_MAX];
+    CLI_TRY(publication_keys(cli, keys));
     CLI_TRY(cli_call(cli, CLI_POST("/publish"),
                      JSON_KVS(KV("address", address), cli_option(cli, "force", "force"),
+                              cli_option(cli, "encrypt", "encrypt"),
+                              KV_IF(keys[0] != '\0', KV("keys", keys)),
                               cli_option(cli, "grace_s", "grace"), environment_of(cli, address)),
                      &reply));
     if (cli_wants_json(cli)) {
         return cli_print_json(reply.result);
     }
     cli_print(reply.result,
-              "published {points:n} point{points:s} ({bytes:size}); sent {sent_objects:n} of "
+              "published {points:n} point{points:s} ({bytes:size}[{encrypted}, encrypted]); sent "
+              "{sent_objects:n} of "
               "{objects:n} object{objects:s} ({sent_bytes:size})"
               "[, and removed {removed_objects:n}]\n"
               "[replaced objects that stay, with what was deleted, until a later publish: "

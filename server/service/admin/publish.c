@@ -28,6 +28,8 @@
 struct publish_request {
     struct slice address;
     bool force;
+    bool encrypts;
+    const char *keys;
     uint64_t grace_s;
     const char **environment;
     size_t environment_len;
@@ -46,6 +48,11 @@ static const struct json_key publish_keys[] = {
     { JSON_FIELD_OPT("grace_s", struct publish_request, grace_s),
       .description = "How long replaced objects stay for readers of an earlier publication; 3600 "
                      "by default." },
+    { JSON_FIELD_OPT("encrypt", struct publish_request, encrypts),
+      .description = "Encrypts it under the server's key for publications." },
+    { JSON_FIELD_OPT("keys", struct publish_request, keys),
+      .description = "Encrypts it under the first of these master keys instead. It is the content "
+                     "of a key file." },
     { JSON_FIELD_LIST("environment", struct publish_request, environment, environment_len,
                       json_str_type),
       .if_empty = JSON_LEFT_OUT, .max = ENVIRONMENT_MAX,
@@ -68,6 +75,7 @@ static const struct json_type withdraw_type = {
     }
 static const struct json_key report_keys[] = {
     REPORTED(points, "The number of published points."),
+    REPORTED(encrypted, "Whether it is encrypted."),
     REPORTED(objects, "The number of the publication's objects, with its head."),
     REPORTED(bytes, "Their size."),
     REPORTED(sent_objects, "How many of them were written now."),
@@ -294,12 +302,26 @@ static enum shoal_err open_place(struct call *call, const struct publish_request
                                   out, &call->why);
 }
 
+static enum shoal_err choose_keys(struct call *call, const struct publish_request *r,
+                                  struct key_source *out)
+{
+    *out = r->encrypts && r->keys == NULL
+               ? publications_access(call->service->config.publications)->keys
+               : (struct key_source){ .text = r->keys };
+    return !r->encrypts || key_source_is_given(out)
+               ? SHOAL_OK
+               : err_refuse(&call->why, "the server has no key to encrypt with; give --key-file, "
+                                        "or start it with --publication-key-file");
+}
+
 static enum shoal_err publish(struct call *call, const void *request, void *reply)
 {
     const struct service_config *config = &call->service->config;
     const struct catalog_collection *c = NULL;
     SCOPED(publication_place_free) struct publication_place *place = NULL;
+    struct key_source keys;
     TRY(begin(call, "publishing"));
+    TRY(choose_keys(call, request, &keys));
     TRY(call_stored_collection(call, call->names[0], &c));
     struct publish_call p = { .call = call, .request = request, .name = slice_from_str(c->name) };
     TRY(check_settings(&p, &call->why));
@@ -311,6 +333,7 @@ static enum shoal_err publish(struct call *call, const void *request, void *repl
                                          .place = place,
                                          .snapshots = config->snapshots,
                                          .collection = p.name,
+                                         .keys = keys,
                                          .grace_s = p.request->grace_s,
                                          .allow = allow,
                                          .arg = &p,
