@@ -15,6 +15,7 @@ from typing import Any
 
 import pytest
 from s3 import Bucket
+from screen import Shell
 from shoald import Shoald, until
 from test_embedder_change import Embedders, hold_once
 from web_directory import WebDirectory
@@ -82,7 +83,8 @@ def site(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Site]:
     with WebDirectory(root) as web, Bucket() as bucket:
         roots = [f"--publication-roots={r}" for r in (root, web.url, "s3://bucket/public")]
         env = bucket.environment(no_proxy="*")
-        with (Shoald(top / "writer", args=[*roots, "--zone=eu"], env=env) as writer,
+        own = ["--zone=eu", f"--backup-to={top}/store"]
+        with (Shoald(top / "writer", args=[*roots, *own], env=env) as writer,
               Shoald(top / "reader", args=[*roots, "--api-key", KEY], env=env) as reader):
             yield Site(root, writer, reader, web, bucket)
 
@@ -216,6 +218,21 @@ def test_what_is_not_for_everybody_is_refused_before_anything_is_written(site: S
         refused(site.try_publish(name), status, text)
         assert not (site.root / name).exists()
         assert text in site.try_publish(name, force=True)[1]["warning"]
+
+
+def test_a_sleeper_is_published_and_the_command_line_attaches_it(site: Site,
+                                                                 tmp_path: pathlib.Path) -> None:
+    site.fill("sleepy")
+    site.writer.ok("POST", "/v1/collections/sleepy/sleep")
+    address = str(site.root / "sleepy")
+    shell = Shell(tmp_path, SHOALC_URL=f"http://{site.writer.http}")
+    assert "published 60 points" in shell.piped("publish", "sleepy", address).raw
+    shell.piped("publication", "attach", "twin", address, "--every", "2s", "--max-age", "1h")
+    listed = shell.piped("publication", "list").raw
+    assert f"twin is attached from {address}: 60 points" in listed
+    assert f"sleepy was published to {address}" in listed
+    shell.piped("publication", "detach", "twin")
+    assert "no publication" in shell.shown("publication", "detach", "twin", code=1).notes
 
 
 def test_a_backlog_is_waited_for(site: Site, tmp_path: pathlib.Path) -> None:
