@@ -107,7 +107,12 @@ class Folder(Collection):
             return self._connection
 
     def publish(
-        self, address: str | os.PathLike[str], *, force: bool = False, grace: float | None = None
+        self,
+        address: str | os.PathLike[str],
+        *,
+        force: bool = False,
+        grace: float | None = None,
+        key_file: str | os.PathLike[str] | None = None,
     ) -> dict[str, Any]:
         """Waits until all files are embedded, and publishes them as ``shoal publish`` does."""
         request = _publication.request_of(address, force, grace)
@@ -115,6 +120,7 @@ class Folder(Collection):
         options = ["--json", *(word for word in words if word.startswith("--"))]
         options += ["--force"] if force else []
         options += [] if grace is None else [f"--grace={request['grace_s']}s"]
+        options += [] if key_file is None else [f"--key-file={os.path.expanduser(key_file)}"]
         paths = [word for word in words if not word.startswith("--")]
         done = subprocess.run(
             [_library.PROGRAMS / "shoal", "publish", *paths, request["address"], *options],
