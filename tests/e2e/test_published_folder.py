@@ -44,6 +44,14 @@ def test_only_the_named_files_go_and_with_the_commands_credentials(tmp_path: pat
         user.piped("export", "--url", f"publication:{user.home}/site", "documents", "all.jsonl")
         assert "The tide turns" in (user.home / "all.jsonl").read_text()
 
+        user.write("site.key", "a1" * 32)
+        key = ("--key-file", "site.key")
+        user.piped("publish", "./notes/public", "s3://bucket/tides", *key)
+        assert b"tide" not in b"".join(bucket.objects.values())
+        assert "tides.md" in user.piped("documents", "s3://bucket/tides", *key).raw
+        assert "at noon" in user.piped("context", "s3://bucket/tides", "tide", *key).raw
+        assert "master key" in user.shown("search", "s3://bucket/tides", "tide", code=1).notes
+
 
 @pytest.mark.skipif(SLOWDOWN > 1, reason="Python would need the sanitizer, too")
 def test_python_publishes_a_folder(tmp_path: pathlib.Path) -> None:
@@ -51,6 +59,8 @@ def test_python_publishes_a_folder(tmp_path: pathlib.Path) -> None:
         import shoal
         with shoal.open_folder("notes", exclude="bread.md") as folder:
             assert folder.publish("site", grace=0)["points"] == 1
+            open("site.key", "w").write("a1" * 32)
+            assert folder.publish("secret", key_file="site.key")["encrypted"]
         with shoal.open("site") as db:
             assert "six in the morning" in db.ask("When does the harbour open?").text"""
     with user_at(tmp_path / "home") as user:

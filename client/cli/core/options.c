@@ -11,6 +11,10 @@
     .section = "Options"
 #define FLAG(name) OPTION(name, CONFIG_BOOL, NULL, "false")
 
+#define WITH_PUBLICATIONS                                                                      \
+    "publish, search, context, ask, chat, mcp, eval, grep, documents, outline, read, tables, " \
+    "sql, export"
+
 const struct config_option cli_options[] = {
     { FLAG("help"), .help = "Prints a summary, or the forms and options of one command." },
     { FLAG("version"), .help = "Prints the version." },
@@ -218,12 +222,9 @@ const struct config_option cli_options[] = {
       .help = "source add: the time between two listings; for a remote 5m unless given. "
               "publication attach: the time between two looks for a new one; 5s by default." },
     { OPTION("key-file", CONFIG_STRING, "FILE", NULL),
-      .help =
-          "publish, search, context, ask, chat, mcp, grep, read, sql, export: has the key of an "
-          "encrypted publication." },
+      .help = WITH_PUBLICATIONS ": has the key of an encrypted publication." },
     { OPTION("key-command", CONFIG_STRING, "COMMAND", NULL),
-      .help = "publish, search, context, ask, chat, mcp, grep, read, sql, export: a shell command "
-              "that prints that key." },
+      .help = WITH_PUBLICATIONS ": a shell command that prints that key." },
     { FLAG("encrypt"), .help = "publish: encrypts under the server's own key." },
     { OPTION("max-age", CONFIG_DURATION_MS, "TIME", NULL), .min = 2000,
       .help = "publication attach: reads are refused when no look has succeeded for so long; 10m "
