@@ -13,6 +13,7 @@
 #include <stdio.h>
 
 /* Of a round that fetches whole streams. */
+#define HOLD_MEMORY_BYTES_MAX ((uint64_t)256 << 20)
 #define HOLD_ROUND_BYTES (32U << 20)
 #define HOLD_ROUND_RANGES 256U
 #define PAGE_BYTES 4096U
@@ -304,7 +305,11 @@ enum shoal_err sealed_reader_hold(struct sealed_reader *r, const struct block_st
     if (len == 0) {
         return SHOAL_OK;
     }
-    TRY(open_file(r, end, &file, why));
+    const enum shoal_err opened = open_file(r, end, &file, why);
+    /* A failing disk must not fail a read. A copy in the background, which has `cancel`, may. */
+    const bool takes_memory = opened != SHOAL_OK && opened != SHOAL_ELIMITED && cancel == NULL &&
+                              end <= HOLD_MEMORY_BYTES_MAX;
+    TRY(takes_memory ? scratch_open_memory((size_t)end, &file.scratch, why) : opened);
     TRY(fill_file(r, streams, len, cancel, file.scratch.bytes, out, why));
     return keep_file(r, &file);
 }

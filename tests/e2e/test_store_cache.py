@@ -5,8 +5,8 @@ import random
 import threading
 
 import pytest
-from s3 import Bucket
-from shoald import Shoald
+from s3 import KEY, SECRET, Bucket
+from shoald import Shoald, until
 from stores import shoal, sleep
 
 POINTS = 600
@@ -108,3 +108,24 @@ def test_the_bound_counts_all_shards_of_a_request(folder, bucket):
         assert status in (400, 413) and "--fetch-max" in answer["status"]["error"], answer
         assert metric(server, "fetched_bytes_total") < 3.6e6
         assert has_point(server, 7)
+
+
+def test_reads_go_on_without_the_caches_disk_and_with_renewed_keys(folder, bucket, tmp_path):
+    def write_key(name):
+        file.write_text(f"[default]\naws_access_key_id={name}\naws_secret_access_key={SECRET}\n")
+
+    file, cache = tmp_path / "credentials", tmp_path / "cache"
+    bucket.keys["old"] = bucket.keys[KEY]
+    write_key("old")
+    with start(folder, bucket, "--store-cache-dir", cache, AWS_ACCESS_KEY_ID="",
+               AWS_SHARED_CREDENTIALS_FILE=str(file)) as server:
+        cache.rmdir()
+        cache.touch()
+        assert has_point(server, 3)
+        sparse = {"query": {"indices": [9], "values": [1]}, "using": "s"}  # It is held whole.
+        assert server.ok("POST", "/collections/c/points/query", sparse)["points"][0]["id"] == 9
+        until(lambda: "cache_disk_failing" in [
+            problem["kind"] for problem in server.ok("GET", "/v1/status")["problems"]], [server])
+        write_key(KEY)
+        del bucket.keys["old"]
+        assert has_point(server, 500)
