@@ -17,9 +17,11 @@
  * located. They are chosen for a smaller share, so that chance seldom costs a second round. */
 #define GUESSED_SHARE_MIN (1.0F / 16)
 #define GUESS_CAUTION 0.75F
-/* If a filter excludes the nearest rows, its hits are the hardest of their depth. So the curve is
- * read at so many times that depth. */
+/* If a filter excludes the nearest rows, its hits are the hardest of their depth, and lie in many
+ * lists. So the curve is read at so many times that depth, and so many bytes are read at least. */
 #define EXCLUDED_DEPTH 4
+#define EXCLUDED_BYTES_MIN (4U << 20)
+#define RARE_DEVIATIONS 5.0F
 /* A patient search judges by so many rows that this number of them may come late. */
 #define LATE_HITS_MAX 2
 #define MISSES_OF_ONE 0.05F
@@ -118,28 +120,40 @@ static bool is_read_whole(const struct list_probe *p)
            p->read->misses < REMOTE_MISSES_MIN;
 }
 
+/* Whether chance gives so low a count once in 500 times at most. The root of a count has a standard
+ * deviation of a half. */
+static bool is_rare(float count, float expected)
+{
+    return sqrtf(expected) - sqrtf(count) > RARE_DEVIATIONS / 2;
+}
+
 /* Returns how many of the nearest lists are to be read, by what is known of the rows by now. */
 static uint32_t lists_wanted(const struct list_probe *p)
 {
     if (is_read_whole(p)) {
         return p->lists;
     }
+    const struct ranged_lists *lists = p->rows.remote->lists;
     const struct remote_needs needs = remote_curve_needs(p->rows.remote->curve, p->read->misses);
-    const uint32_t *begins = ranged_lists_begins(p->rows.remote->lists);
     const bool is_guess = p->rows.by_position == NULL && remote_rows_are_selective(&p->rows);
     const float k = (float)p->search->q->k;
     float rows = 0;
     float allowed = 0;
-    const float by_chance = 2 * k / remote_rows_share(&p->rows);
-    float excluded = 0; /* rows before the list of the k-th allowed one, beyond those by chance */
+    float excluded = 0; /* nearest rows that have too few allowed ones to be chance */
+    size_t bytes = 0;   /* of the lists that have allowed rows */
     for (uint32_t len = 1; len < p->lists; len++) {
-        const uint32_t *list = &begins[ranged_query_list(p->query, len - 1)];
+        const uint32_t *list = &ranged_lists_begins(lists)[ranged_query_list(p->query, len - 1)];
+        const float own = remote_rows_count(&p->rows, list[0], list[1]);
         rows += (float)(list[1] - list[0]);
-        allowed += remote_rows_count(&p->rows, list[0], list[1]) * (is_guess ? GUESS_CAUTION : 1);
-        excluded = allowed < k ? rows - by_chance : excluded;
-        if (len >= p->lists_min && allowed >= k &&
-            (float)len >=
-                remote_needs_at(&needs, fmaxf(k * rows / allowed, EXCLUDED_DEPTH * excluded))) {
+        allowed += own * (is_guess ? GUESS_CAUTION : 1);
+        bytes += own > 0 ? (list[1] - list[0]) * ranged_lists_entry_bytes(lists) : 0;
+        excluded = allowed < k && is_rare(allowed, rows * remote_rows_share(&p->rows)) ? rows
+                                                                                       : excluded;
+        if (len < p->lists_min || allowed < k || (excluded > 0 && bytes < EXCLUDED_BYTES_MIN)) {
+            continue;
+        }
+        const float depth = fmaxf(k * rows / allowed, EXCLUDED_DEPTH * excluded);
+        if ((float)len >= remote_needs_at(&needs, depth)) {
             return len;
         }
     }

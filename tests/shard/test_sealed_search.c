@@ -330,6 +330,12 @@ static void test_filters_hold_the_recall_in_four_rounds(void **state)
     }
 }
 
+static void test_a_filter_that_excludes_the_nearest_rows_reads_more(void **state)
+{
+    const char *far = MUST("{\"key\":\"cluster\",\"range\":{\"gte\":90}}");
+    assert_true(cost_of(*state, (struct shard_query){ .k = K }, far).recall >= 0.98);
+}
+
 static void test_many_hits_and_a_stated_recall_are_found(void **state)
 {
     struct world *w = *state;
@@ -534,6 +540,7 @@ int main(void)
     const struct CMUnitTest lists[] = {
         cmocka_unit_test(test_a_cold_search_takes_two_rounds_for_all_segments),
         cmocka_unit_test(test_filters_hold_the_recall_in_four_rounds),
+        cmocka_unit_test(test_a_filter_that_excludes_the_nearest_rows_reads_more),
         cmocka_unit_test(test_many_hits_and_a_stated_recall_are_found),
         cmocka_unit_test(test_queries_that_the_curve_does_not_know_find_their_hits),
         cmocka_unit_test(test_a_warm_search_takes_two_rounds_with_a_small_cache),
