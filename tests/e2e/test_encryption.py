@@ -253,7 +253,7 @@ def test_a_bad_part_is_sent_again_and_a_bad_block_fails_the_read(
                if not path.read_bytes().startswith(b"SHOALSC1")]
     for path in spoiled:
         path.write_bytes(bytes(byte ^ 1 for byte in path.read_bytes()))
-    said = refusal(server, "POST", "/collections/c/points/scroll", {})[1]
+    said = refusal(server, "POST", "/collections/c/points/scroll", {"with_vector": True})[1]
     assert any(path.name in said for path in spoiled), said
 
 
