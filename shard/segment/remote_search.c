@@ -39,6 +39,7 @@ struct list_probe {
     const struct remote_read *read;
     struct remote_rows rows;
     struct ranged_query *query;
+    bool *is_read;                   /* for each list */
     uint32_t lists;                  /* that there are */
     uint32_t lists_min;              /* that are to be read */
     uint32_t lists_read;             /* so far */
@@ -174,6 +175,37 @@ static enum shoal_err add_entries(struct list_probe *p, uint32_t begin, uint32_t
     return SHOAL_OK;
 }
 
+static enum shoal_err add_list(struct list_probe *p, uint32_t list, uint32_t rank,
+                               struct errbuf *why)
+{
+    const uint32_t *begins = ranged_lists_begins(p->rows.remote->lists);
+    if (p->is_read[list]) {
+        return SHOAL_OK;
+    }
+    p->is_read[list] = true;
+    return add_entries(p, begins[list], begins[list + 1], rank, why);
+}
+
+/* The reader fetches short gaps along, so their lists cost no bytes. */
+static enum shoal_err add_gaps(struct list_probe *p, struct errbuf *why)
+{
+    const uint32_t *begins = ranged_lists_begins(p->rows.remote->lists);
+    const size_t rows_max = (BLOCK_GAP_MAX - BLOCK_BYTES) /
+                            ranged_lists_entry_bytes(p->rows.remote->lists);
+    uint32_t gap = 0; /* the list behind the last one that is read; 0: none is so far */
+    for (uint32_t list = 0; list < p->lists; list++) {
+        if (!p->is_read[list]) {
+            continue;
+        }
+        const bool is_short = gap > 0 && begins[list] - begins[gap] <= rows_max;
+        for (; is_short && gap < list; gap++) {
+            TRY(add_list(p, gap, p->lists, why));
+        }
+        gap = list + 1;
+    }
+    return SHOAL_OK;
+}
+
 static enum shoal_err add_lists(struct list_probe *p, struct errbuf *why)
 {
     const uint32_t *begins = ranged_lists_begins(p->rows.remote->lists);
@@ -183,10 +215,11 @@ static enum shoal_err add_lists(struct list_probe *p, struct errbuf *why)
         return add_entries(p, 0, begins[wanted], 0, why);
     }
     for (; p->lists_read < wanted; p->lists_read++) {
-        const uint32_t *list = &begins[ranged_query_list(p->query, p->lists_read)];
-        TRY(add_entries(p, list[0], list[1], p->lists_read, why));
+        TRY(add_list(p, ranged_query_list(p->query, p->lists_read), p->lists_read, why));
     }
-    return SHOAL_OK;
+    /* A patient search judges by the ranks of its lists, and located rows leave other gaps. */
+    return p->search->q->missed_max > 0 || p->rows.by_position != NULL ? SHOAL_OK
+                                                                       : add_gaps(p, why);
 }
 
 /* Whether rows that were taken to be spread evenly have proved to be rare near the query. */
@@ -276,6 +309,7 @@ static void code_search_release(struct code_search *s)
     for (size_t i = 0; i < s->len; i++) {
         remote_rows_release(&s->probes[i].rows);
         ranged_query_free(s->probes[i].query);
+        mem_free(s->probes[i].is_read);
     }
     mem_free(s->probes);
     remote_round_release(&s->round);
@@ -294,6 +328,8 @@ static enum shoal_err add_probe(struct code_search *s, const struct remote_read 
         return SHOAL_OK;
     }
     p->lists = ranged_lists_len(p->rows.remote->lists);
+    p->is_read = mem_calloc(p->lists, sizeof(*p->is_read));
+    TRY_ALLOC(p->is_read);
     return ranged_query_new(p->rows.remote->lists, s->q->vector, &p->query);
 }
 

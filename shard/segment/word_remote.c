@@ -14,7 +14,7 @@
 #define VIEW_BYTES_MAX ((size_t)1 << 30)
 /* So many bytes of lengths are fetched with the pages. More wait for a second round, which leaves
  * out the segments that have none of the words. */
-#define LENGTHS_ALONG_BYTES (2U << 20)
+#define LENGTHS_ALONG_BYTES (8U << 20)
 
 enum { NOTES_DENSE = 1, NOTES_LONG_ROWS = 2 };
 
