@@ -38,7 +38,8 @@ struct given_vectors {
     bool lists_missing; /* Passages without a vector are listed, instead of being refused. */
 };
 
-/* These are the keys of a request `s` whose member `of` is a struct given_vectors. */
+/* These are the keys of a request `s` whose member `of` is a struct given_vectors.
+ * NOLINTBEGIN(bugprone-macro-parentheses): the path of a member cannot have any. */
 /* clang-format off */
 #define GIVEN_VECTORS_KEYS(s, of)                                                                  \
     { JSON_FIELD_OPT("embedder", s, of.embedder),                                                  \
@@ -52,6 +53,7 @@ struct given_vectors {
       .description = "With `true`, passages that lack the caller's vectors are not refused. "      \
                      "Nothing is stored, and the reply lists them in `missing`." }
 /* clang-format on */
+/* NOLINTEND(bugprone-macro-parentheses) */
 
 /* The key of a query's vector. */
 #define GIVEN_QUERY_KEY(s, member)                         \
