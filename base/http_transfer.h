@@ -111,7 +111,7 @@ enum http_outcome http_transfer_run(struct http_transfer *t);
 /* Runs transfers side by side on the calling thread, and keeps their connections for later ones. It
  * belongs to one thread at a time. */
 struct http_multi;
-#define HTTP_MULTI_MAX 160
+#define HTTP_MULTI_MAX 288
 
 /* Returns NULL without memory. */
 struct http_multi *http_multi_new(void);

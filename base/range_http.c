@@ -14,9 +14,9 @@
 #include <stdio.h>
 
 /* So many tasks run at once. The other places of the multi are for hedges. */
-#define TASKS_MAX 128u
+#define TASKS_MAX 256u
 /* So many reads at once find their connections open. */
-#define IDLE_MULTIS_MAX 8u
+#define IDLE_MULTIS_MAX 4u
 #define FAILURES_MAX 4u
 #define REDIRECTS_MAX 3u
 #define FIRST_PAUSE_MS 50u
