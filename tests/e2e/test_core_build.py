@@ -17,7 +17,7 @@ UPPER_HALF = re.compile(
     r"\b(text|slm|extract|sync|models|rag)/CMakeFiles|llama|ggml|pdfium|sqlite|gumbo|cmark|libedit"
     r"|(parquet|compound|mime|regex)_face")
 DATABASE_COMMANDS = {"search", "collection", "export", "import", "snapshot", "status", "cluster",
-                     "limits", "tenant", "key", "erase"}
+                     "limits", "tenant", "key", "erase", "publish", "publication"}
 
 
 def run(*command: object, **variables: str) -> str:
