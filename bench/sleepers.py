@@ -59,13 +59,20 @@ def times_ms(server: Server, method: str, paths: list[str], body: dict[str, obje
     return f"least {min(times):.1f}, median {statistics.median(times):.1f}"
 
 
+def owner_of(store: Path) -> str:
+    return str(json.loads((store / "sleeping.json").read_text())["owner"])
+
+
 def measure(program: Path, folder: Path, count: int, has_gateway: bool) -> dict[str, object]:
     options = ("--backup-to", folder / "store")
     names = [f"customer-{i * count // (2 * SAMPLES)}" for i in range(2 * SAMPLES)]
+    predecessor = owner_of(folder / "store")
     with contextlib.ExitStack() as running:
         home = running.enter_context(Server(program, folder / "home", options=options))
         begin = time.perf_counter()
         home.call("POST", "/v1/snapshots/latest/restore?timeout=3600", {}, timeout_s=3600)
+        while owner_of(folder / "store") == predecessor:  # That changes in the background.
+            time.sleep(0.5)
         adopt_s = time.perf_counter() - begin
         front = home if not has_gateway else running.enter_context(Server(
             program, folder / "gateway", "gateway",

@@ -185,8 +185,8 @@ static enum shoal_err list_store(struct backup_site *site, uint64_t deadline_ns,
         return rc;
     }
     if (sleepers.is_damaged) {
-        (void)err_set(&out->warning, SHOAL_ECORRUPT, SLEEP_INDEX " in %s is damaged",
-                      site->target->url);
+        (void)err_set(&out->warning, SHOAL_ECORRUPT, "%s in %s is damaged",
+                      sleep_index_damage(&sleepers), site->target->url);
     }
     backup_checks_apply(&checks, &index);
     return extend_listing(site->target, &index, &sleepers, &checks, out);

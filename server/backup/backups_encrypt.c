@@ -112,6 +112,11 @@ static enum shoal_err convert_sleepers(const struct backups_work *work, struct s
     TRY(sleep_index_load(work->store, work->arena, listed, why));
     SCOPED(catalog_map_unref) struct catalog_map *m = directory_map(d);
     add_name(&c, SLEEP_INDEX);
+    for (size_t page = 0; listed->is_split && page < SLEEP_PAGES; page++) {
+        char name[SLEEP_PAGE_NAME_MAX];
+        sleep_page_name(page, name);
+        add_name(&c, name);
+    }
     for (size_t i = 0; i < listed->len; i++) {
         add_sleeper(&c, listed->list[i].object);
     }

@@ -215,8 +215,9 @@ static enum shoal_err read_source(struct restore_plan *plan, struct restore_sour
     TRY(load_saved(plan, r, why));
     if (r->sleepers.is_damaged) {
         backup_report_note(
-            plan->report, "no sleeping collection was adopted, as " SLEEP_INDEX " in %s is damaged",
-            r->work.site->target->url);
+            plan->report,
+            "%s in %s is damaged, so no sleeping collection that it lists was adopted",
+            sleep_index_damage(&r->sleepers), r->work.site->target->url);
     }
     if (r->backup != NULL && r->backup->cluster == 0 && r->saved->aliases_len == 0 &&
         r->saved->tenants_len == 0) {

@@ -2,10 +2,11 @@
 
 #include "base/log.h"
 #include "server/backup/backup_owner.h"
-#include "server/backup/sleep_index.h"
+#include "server/backup/sleep_changes.h"
 #include "server/backup/sleep_store.h"
 #include "server/catalog/catalog_command.h"
 #include "server/catalog/catalog_sleep.h"
+#include "server/directory/directory_version.h"
 
 #include <string.h>
 
@@ -17,14 +18,16 @@ struct sync {
     struct backup_store *store;
     struct arena arena;
     struct catalog_map *m;
+    const struct catalog_map *synced; /* as in the state, for a run that need not read all */
     uint64_t cluster;
     struct sleep_index index;
     struct backup_index backups; /* is empty unless the owner was looked for */
     bool is_owner;
     bool is_full;
-    bool has_turn;   /* Without it the run only finds out whether there is work. */
-    bool is_changed; /* The index differs from the store's. */
-    bool has_work;   /* beside saving the index */
+    bool has_turn;          /* Without it the run only finds out whether there is work. */
+    bool is_changed;        /* The index differs from the store's. */
+    bool has_work;          /* beside saving the index */
+    bool has_many_suspects; /* The scrub takes no more. */
 };
 
 static uint64_t after_ns(const struct sync *s, uint64_t ns)
@@ -48,17 +51,47 @@ static enum shoal_err find_owner(struct sync *s, struct errbuf *why)
     return rc;
 }
 
-/* The caller has the channel, and releases `s` also after a failure. */
-static enum shoal_err sync_init(struct sync *s, struct backup_target *t, struct errbuf *why)
+/* The caller has the channel, and releases `s`. */
+static void sync_init(struct sync *s, struct backup_target *t)
 {
     s->t = t;
     s->store = backup_target_store(t, CHANNEL_SLEEP);
     s->m = directory_map(t->config->directory);
     s->cluster = directory_cluster(t->config->directory);
     arena_init(&s->arena, BACKUP_ARENA_MAX);
-    const enum shoal_err rc = sleep_index_load(s->store, &s->arena, &s->index, why);
+}
+
+/* NULL stands for all pages. */
+static enum shoal_err load(struct sync *s, const struct sleep_pages *pages, struct errbuf *why)
+{
+    const enum shoal_err rc = pages == NULL ? sleep_index_load(s->store, &s->arena, &s->index, why)
+                                            : sleep_index_load_pages(s->store, pages, &s->arena,
+                                                                     &s->index, why);
     s->is_owner = s->index.owner == s->cluster;
     return rc;
+}
+
+static enum shoal_err load_page_of(struct sync *s, const char *collection, struct errbuf *why)
+{
+    struct sleep_pages pages = {};
+    pages.has[sleep_page_of(collection)] = true;
+    return load(s, &pages, why);
+}
+
+/* Only the whole list tells who claims a discarded snapshot whose collection is not known. */
+static enum shoal_err load_changed(struct sync *s, struct errbuf *why)
+{
+    struct sleep_pages pages = {};
+    if (s->synced == NULL) {
+        return load(s, NULL, why);
+    }
+    (void)sleep_changes_find(s->synced, s->m, &pages);
+    TRY(load(s, &pages, why));
+    bool needs_all = s->index.is_damaged;
+    for (size_t i = 0; s->has_turn && !needs_all && i < s->m->discarded_len; i++) {
+        needs_all = sleep_index_find(&s->index, s->cluster, s->m->discarded[i]) == NULL;
+    }
+    return s->index.is_partial && needs_all ? load(s, NULL, why) : SHOAL_OK;
 }
 
 static void sync_release(struct sync *s)
@@ -69,15 +102,26 @@ static void sync_release(struct sync *s)
 
 SCOPE_VALUE(struct sync, sync_release);
 
+/* Only the owner decides on the form, since it may be of a release that knows no pages. */
+static bool must_reshape(const struct sync *s)
+{
+    return s->is_owner && sleep_index_is_misshapen(&s->index) &&
+           directory_version(s->t->config->directory) >= CLUSTER_0_7;
+}
+
 static enum shoal_err save(struct sync *s, struct errbuf *why)
 {
     if (s->index.is_damaged) {
         log_error("the list of sleeping collections was damaged, and is made anew",
                   LOG_STR("store", s->t->url));
         s->index.is_damaged = false;
+        if (s->index.is_partial) { /* A full run lists the others of the page. */
+            atomic_store(&s->t->needs_sync, true);
+        }
     }
     s->index.owner = s->is_owner ? s->cluster : s->index.owner;
-    return sleep_index_save(&s->index, s->store, why);
+    return must_reshape(s) ? sleep_index_reshape(&s->index, s->store, why)
+                           : sleep_index_save(&s->index, s->store, why);
 }
 
 /* --- new entries ------------------------------------------------------------------------------ */
@@ -121,7 +165,8 @@ enum shoal_err sleep_sync_list(struct backup_target *t, const struct catalog_col
                                struct errbuf *why)
 {
     SCOPED(sync_release) struct sync s = { .has_turn = true };
-    TRY(sync_init(&s, t, why));
+    sync_init(&s, t);
+    TRY(load_page_of(&s, c->name, why));
     TRY(add_entry(&s, c, sleep, bytes, why));
     return save(&s, why);
 }
@@ -131,7 +176,8 @@ enum shoal_err sleep_sync_find_last(struct backup_target *t, const char *name, u
 {
     SCOPED(sync_release) struct sync s = { .has_turn = true };
     *object = 0;
-    TRY(sync_init(&s, t, why));
+    sync_init(&s, t);
+    TRY(load_page_of(&s, name, why));
     for (size_t i = 0; i < s.index.len; i++) {
         const struct sleep_copy *copy = &s.index.list[i];
         if (copy->cluster == s.cluster && copy->state != COPY_REMOVING &&
@@ -142,30 +188,55 @@ enum shoal_err sleep_sync_find_last(struct backup_target *t, const char *name, u
     return SHOAL_OK;
 }
 
-/* Lists what an earlier version has put to sleep, and what a lost list had. */
+static enum shoal_err list_if_unlisted(struct sync *s, const struct catalog_collection *c,
+                                       struct errbuf *why)
+{
+    if (c == NULL || !catalog_is_asleep(c) || s->has_many_suspects ||
+        backup_targets_locate(s->t->all, c) != s->t ||
+        gateway_check_zones(s->t->config->gateway, &c->zones, NULL) != SHOAL_OK ||
+        sleep_index_find(&s->index, s->cluster, c->sleep.object) != NULL) {
+        return SHOAL_OK;
+    }
+    struct sleep_store objects = sleep_store_make(s->store, c->sleep.object);
+    SCOPED(backup_parts_release) struct backup_parts parts = { .list = NULL };
+    const enum shoal_err rc = sleep_store_load(&objects, c->sleep.sha256, &parts, why);
+    if (rc == SHOAL_ECORRUPT) {
+        s->has_many_suspects = !backup_target_suspect(s->t, c->sleep.object);
+        err_clear(why);
+        return SHOAL_OK;
+    }
+    TRY(rc);
+    s->has_work = true;
+    return s->has_turn ? add_entry(s, c, &c->sleep, parts.bytes, why) : SHOAL_OK;
+}
+
+/* A catalog_change_fn. */
+static enum shoal_err list_changed(void *arg, struct catalog_collection *was,
+                                   struct catalog_collection *is, struct errbuf *why)
+{
+    struct sync *s = arg;
+    (void)was;
+    return is != NULL && s->index.loaded.has[sleep_page_of(is->name)] ? list_if_unlisted(s, is, why)
+                                                                      : SHOAL_OK;
+}
+
+/* Lists what an earlier version has put to sleep, and what a lost list had. With some pages only,
+ * it looks at what has changed, and at what sleeps in a snapshot that may be removed. */
 static enum shoal_err list_unlisted(struct sync *s, struct errbuf *why)
 {
-    bool has_room = true;
-    for (size_t i = 0; i < s->m->collections_len && has_room; i++) {
-        const struct catalog_collection *c = s->m->collections[i];
-        struct sleep_store objects = sleep_store_make(s->store, c->sleep.object);
-        SCOPED(backup_parts_release) struct backup_parts parts = { .list = NULL };
-        if (!catalog_is_asleep(c) || backup_targets_locate(s->t->all, c) != s->t ||
-            gateway_check_zones(s->t->config->gateway, &c->zones, NULL) != SHOAL_OK ||
-            sleep_index_find(&s->index, s->cluster, c->sleep.object) != NULL) {
-            continue;
+    if (!s->index.is_partial) {
+        for (size_t i = 0; i < s->m->collections_len; i++) {
+            TRY(list_if_unlisted(s, s->m->collections[i], why));
         }
-        const enum shoal_err rc = sleep_store_load(&objects, c->sleep.sha256, &parts, why);
-        if (rc == SHOAL_ECORRUPT) {
-            has_room = backup_target_suspect(s->t, c->sleep.object);
-            err_clear(why);
-            continue;
-        }
-        TRY(rc);
-        s->has_work = true;
-        TRY(s->has_turn ? add_entry(s, c, &c->sleep, parts.bytes, why) : SHOAL_OK);
+        return SHOAL_OK;
     }
-    return SHOAL_OK;
+    for (size_t i = 0; i < s->index.len; i++) {
+        if (s->index.list[i].state == COPY_REMOVING) {
+            const struct slice name = slice_from_str(s->index.list[i].name);
+            TRY(list_if_unlisted(s, catalog_map_find(s->m, name), why));
+        }
+    }
+    return catalog_map_compare(s->synced, s->m, list_changed, s, why);
 }
 
 /* --- the states of entries -------------------------------------------------------------------- */
@@ -252,9 +323,25 @@ static enum shoal_err update_entry(struct sync *s, struct sleep_copy *copy, stru
     }
     s->is_changed = s->is_changed || state != copy->state || strcmp(aliases, copy->aliases) != 0 ||
                     (s->is_owner && (copy->is_detached || s->index.owner != s->cluster));
+    if (s->has_turn && s->index.is_partial &&
+        (state == COPY_STRAY) != (copy->state == COPY_STRAY)) {
+        atomic_store(&s->t->needs_sync, true); /* A full run tells of strays. */
+    }
     copy->state = state;
     copy->aliases = aliases;
     copy->is_detached = copy->is_detached && !s->is_owner;
+    return SHOAL_OK;
+}
+
+static enum shoal_err update_entries(struct sync *s, struct errbuf *why)
+{
+    for (size_t i = 0; i < s->index.len; i++) {
+        struct sleep_copy *copy = &s->index.list[i];
+        if (copy->cluster == s->cluster) {
+            TRY(update_entry(s, copy, why));
+            s->has_work = s->has_work || copy->state == COPY_REMOVING;
+        }
+    }
     return SHOAL_OK;
 }
 
@@ -346,13 +433,10 @@ static enum shoal_err reopen_abandoned(struct sync *s, struct errbuf *why)
 static enum shoal_err compare(struct sync *s, struct errbuf *why)
 {
     TRY(s->is_full && s->index.len > 0 ? find_owner(s, why) : SHOAL_OK);
-    for (size_t i = 0; i < s->index.len; i++) {
-        struct sleep_copy *copy = &s->index.list[i];
-        if (copy->cluster == s->cluster) {
-            TRY(update_entry(s, copy, why));
-            s->has_work = s->has_work || copy->state == COPY_REMOVING;
-        }
-    }
+    s->is_changed = must_reshape(s) || (s->is_owner && s->index.is_split && s->index.is_damaged);
+    TRY(update_entries(s, why));
+    /* What has just been found woken may be superseded, and no later map need bring that up. */
+    TRY(s->has_turn && s->is_changed ? update_entries(s, why) : SHOAL_OK);
     TRY(list_unlisted(s, why));
     TRY(s->has_turn ? remove_marked(s, why) : SHOAL_OK);
     for (size_t i = 0; i < s->m->discarded_len; i++) {
@@ -392,6 +476,12 @@ static void tell_strays(const struct sync *s)
             name_list_add(&strays, copy->name);
         }
     }
+    if (s->index.is_partial) { /* The other pages may have more of both. */
+        if (has_entries) {
+            atomic_store(&s->t->has_entries, true);
+        }
+        return;
+    }
     atomic_store(&s->t->has_entries, has_entries);
     if (strays.count > 0) {
         (void)err_set(&text, SHOAL_ECONFLICT,
@@ -400,7 +490,8 @@ static void tell_strays(const struct sync *s)
                       "delete each",
                       strays.count, strays.text);
     } else if (s->index.is_damaged) {
-        (void)err_set(&text, SHOAL_ECORRUPT, SLEEP_INDEX " in the store is damaged");
+        (void)err_set(&text, SHOAL_ECORRUPT, "%s in the store is damaged",
+                      sleep_index_damage(&s->index));
     }
     backup_target_set_trouble(s->t, TROUBLE_STRAYS, text.text);
 }
@@ -409,12 +500,16 @@ static void tell_strays(const struct sync *s)
 static enum shoal_err run_once(struct backup_target *t, struct sync s,
                                struct sleep_sync_state *state, bool *has_work, struct errbuf *why)
 {
-    enum shoal_err rc = sync_init(&s, t, why);
+    sync_init(&s, t);
+    s.synced = s.is_full ? NULL : state->synced;
+    enum shoal_err rc = load_changed(&s, why);
     rc = rc != SHOAL_OK ? rc : compare(&s, why);
     *has_work = s.has_work || s.is_changed;
     if (rc == SHOAL_OK && (s.has_turn || !*has_work)) {
         tell_strays(&s);
         rc = s.is_full ? check_some(&s, state, why) : SHOAL_OK;
+        catalog_map_unref(state->synced);
+        state->synced = TAKE(s.m);
     }
     sync_release(&s);
     return rc;
@@ -485,7 +580,8 @@ static enum shoal_err delete_in_turn(struct backup_target *t, struct slice name,
 {
     TRY(directory_confirm(t->config->directory, deadline_ns, why));
     SCOPED(sync_release) struct sync s = { .has_turn = true };
-    TRY(sync_init(&s, t, why));
+    sync_init(&s, t);
+    TRY(load(&s, NULL, why));
     TRY(mark_deleted(&s, name, why));
     /* This cluster may need one of these snapshots, and lack its own entry. */
     TRY(list_unlisted(&s, why));

@@ -16,12 +16,15 @@
 
 /* What one process remembers between two runs. It starts zeroed. */
 struct sleep_sync_state {
+    struct catalog_map
+        *synced;    /* a reference to what the store's list has caught up with, or NULL */
     size_t checked; /* counts the snapshots that were looked for, each in its turn */
     atomic_bool is_writing;
 };
 
-/* Reads first, and takes the turn only if something is to be changed. A full run also compares with
- * the backups, and looks for the objects of a few snapshots. */
+/* Reads first, and takes the turn only if something is to be changed. Of a split list it reads the
+ * pages that have fallen behind since the last run. A full run reads all, compares with the backups
+ * too, and looks for the objects of a few snapshots. */
 SHOAL_MUST_CHECK enum shoal_err sleep_sync_run(struct backup_target *t, bool is_full,
                                                struct sleep_sync_state *state, struct errbuf *why);
 /* Lists a collection whose snapshot was just sent. The caller has the turn. */

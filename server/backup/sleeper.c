@@ -1,18 +1,16 @@
 #include "server/backup/sleeper.h"
 
-#include "base/hash.h"
 #include "base/job.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "server/backup/idle_shards.h"
 #include "server/backup/sealed_copy.h"
+#include "server/backup/sleep_changes.h"
 #include "server/backup/sleep_sync.h"
 #include "server/backup/store_sharing.h"
 #include "server/catalog/catalog_command.h"
 #include "server/catalog/catalog_sleep.h"
 #include "server/catalog/refusals.h"
-
-#include <string.h>
 
 /* The job looks for work so often. */
 #define LOOK_MS 250
@@ -39,11 +37,7 @@ struct sleeper {
     atomic_bool is_busy; /* The job looks for idle collections. */
     /* Of the job: */
     uint64_t round_ns; /* when idle collections are next looked for */
-    uint64_t epoch;    /* of the map that `wanted` is the fingerprint of */
-    bool had_entries;
-    uint64_t wanted;
     struct sleep_sync_state sync;
-    uint64_t synced;  /* the fingerprint of the map that was last brought to the store */
     uint64_t full_ns; /* when the next full sync is due */
     uint64_t retry_ns;
     uint64_t backoff_ns; /* 0: the last sync did not fail */
@@ -216,44 +210,42 @@ static void sleep_all_idle(struct sleeper *s, const struct catalog_map *m)
     idle_shards_release(&idle);
 }
 
-/* Sums up all in the map that the store's list depends on. Returns 0 if nothing does. */
-static uint64_t fingerprint(const struct catalog_map *m, bool has_entries)
+/* Tells whether the store's list may lag behind the map. */
+static bool is_behind(struct sleeper *s, struct catalog_map *m)
 {
-    bool is_used = has_entries || m->discarded_len > 0;
-    uint64_t sum = m->discarded_len == 0
-                       ? 0
-                       : hash64(m->discarded, m->discarded_len * sizeof(*m->discarded));
-    for (size_t i = 0; i < m->collections_len; i++) {
-        const struct catalog_collection *c = m->collections[i];
-        const uint64_t object = catalog_is_asleep(c) ? c->sleep.object : 0;
-        is_used = is_used || object != 0;
-        if (!catalog_is_pending(c)) {
-            sum = hash64_seeded(&object, sizeof(object), sum + c->shards[0].id);
-        }
+    struct sleep_pages pages = {};
+    if (s->sync.synced == m) {
+        return false;
     }
-    for (size_t i = 0; i < m->aliases_len; i++) {
-        sum = hash64_seeded(m->aliases[i].name, strlen(m->aliases[i].name), sum);
-        sum = hash64_seeded(m->aliases[i].collection, strlen(m->aliases[i].collection), sum);
+    if (s->sync.synced == NULL || sleep_changes_find(s->sync.synced, m, &pages)) {
+        return true;
     }
-    return is_used ? sum | 1u : 0;
+    catalog_map_ref(m);
+    catalog_map_unref(s->sync.synced);
+    s->sync.synced = m;
+    return false;
 }
 
 /* The first run is a full one, since only the store knows what an older disk has forgotten. */
-static void sync_when_due(struct sleeper *s, uint64_t wanted)
+static void sync_when_due(struct sleeper *s, struct catalog_map *m)
 {
     struct errbuf why = { 0 };
     const uint64_t now_ns = after_ns(s, 0);
+    const bool is_used = atomic_load(&s->target->has_entries) || m->discarded_len > 0 ||
+                         m->collections_len > m->active_len;
+    if (!is_used || now_ns < s->retry_ns) { /* No old map is kept for long. */
+        catalog_map_unref(TAKE(s->sync.synced));
+    }
     if (now_ns < s->retry_ns) {
         return;
     }
-    const bool is_asked = wanted != 0 && atomic_exchange(&s->target->needs_sync, false);
-    const bool is_full = s->full_ns == 0 || is_asked || (wanted != 0 && now_ns >= s->full_ns);
-    if (!is_full && (wanted == 0 || wanted == s->synced)) {
+    const bool is_asked = is_used && atomic_exchange(&s->target->needs_sync, false);
+    const bool is_full = s->full_ns == 0 || is_asked || (is_used && now_ns >= s->full_ns);
+    if (!is_full && !(is_used && is_behind(s, m))) {
         return;
     }
     const enum shoal_err rc = sleep_sync_run(s->target, is_full, &s->sync, &why);
     if (rc == SHOAL_OK) {
-        s->synced = wanted;
         s->backoff_ns = 0;
         s->full_ns = is_full ? after_ns(s, FULL_SYNC_NS) : s->full_ns;
         backup_target_set_trouble(s->target, TROUBLE_SLEEPERS, "");
@@ -263,7 +255,7 @@ static void sync_when_due(struct sleeper *s, uint64_t wanted)
     if (rc != SHOAL_ECANCELED && rc != SHOAL_ETIMEOUT) { /* Otherwise another one has the turn. */
         log_warn("the store's list of sleeping collections is behind for now", LOG_ERR(rc, &why));
         (void)err_prefix(&why, rc, "the list of sleeping collections is behind");
-        backup_target_set_trouble(s->target, TROUBLE_SLEEPERS, wanted == 0 ? "" : why.text);
+        backup_target_set_trouble(s->target, TROUBLE_SLEEPERS, is_used ? why.text : "");
         s->backoff_ns = s->backoff_ns < RETRY_NS_MAX / 2 ? (2 * s->backoff_ns) + LOOK_NS
                                                          : RETRY_NS_MAX;
         s->retry_ns = after_ns(s, s->backoff_ns);
@@ -280,16 +272,10 @@ static enum shoal_err run(void *arg, struct errbuf *why)
 {
     struct sleeper *s = arg;
     SCOPED(catalog_map_unref) struct catalog_map *m = directory_map(s->config->directory);
-    const bool has_entries = atomic_load(&s->target->has_entries);
     (void)why; /* What fails goes into the status of the store. */
-    if (m->epoch != s->epoch || has_entries != s->had_entries) {
-        metric_set(s->sleeping, (double)(m->collections_len - m->active_len));
-        s->wanted = fingerprint(m, has_entries);
-        s->epoch = m->epoch;
-        s->had_entries = has_entries;
-    }
+    metric_set(s->sleeping, (double)(m->collections_len - m->active_len));
     if (m->epoch > 0) {
-        sync_when_due(s, s->wanted);
+        sync_when_due(s, m);
     }
     if (s->config->sleep_after_ms > 0 && after_ns(s, 0) >= s->round_ns) {
         atomic_store(&s->is_busy, true);
@@ -336,6 +322,7 @@ void sleeper_free(struct sleeper *s)
 {
     if (s != NULL) {
         job_stop(&s->job);
+        catalog_map_unref(s->sync.synced);
         mem_free(s);
     }
 }
