@@ -130,8 +130,8 @@ struct directory {
     /* The watch of another process: */
     struct catalog_route route;
     struct directory_line *line; /* under way to */
-    enum watch_state watch;
     struct catalog_map *watch_base; /* the map with which it was asked; of the follower */
+    enum watch_state watch;
     enum shoal_err watch_rc;
     struct transport_reply *watch_reply;
     struct turns turns; /* while the copy here leads */

@@ -181,6 +181,8 @@ def test_a_restore_converts_again(server: Shoald, source: str) -> None:
 def test_a_collection_is_converted_when_it_wakes(server: Shoald) -> None:
     before = fill(server, 5)
     server.ok("POST", f"{API}/sleep")
+    check_readable(server, before)
+    server.ok("POST", f"{API}/wake")
     check_converted(server, before)
 
 

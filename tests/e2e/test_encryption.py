@@ -408,11 +408,15 @@ def test_the_store_of_an_earlier_release_is_restored_and_encrypted(
 
 def test_nothing_is_sent_until_the_whole_cluster_can_decrypt(tmp_path: pathlib.Path) -> None:
     folder = tmp_path / "a/backups"
-    with Shoald(tmp_path / "a", args=["--master-key-file", give_keys(tmp_path / "a", OLD)]) as a:
+    keys = give_keys(tmp_path / "a", OLD)
+    folder.parent.mkdir(exist_ok=True)
+    folder.touch()  # Otherwise the store might get its key before the earlier process is heard.
+    with Shoald(tmp_path / "a", args=["--master-key-file", keys]) as a:
         make(a, "c", 5)
         with contextlib.closing(wire.as_process(a, 60)) as earlier:
             told = ["catalog.gossip", json.dumps({"epoch": 0, "release": 6})]
             assert earlier.ask(wire.frame(wire.KINDS["call"], told))[0] == 0
+        folder.unlink()
         status, said = refusal(a, "POST", "/v1/snapshots")
         assert status == 503 and "encrypting a store" in said and not objects(folder)
         a.stop()

@@ -150,6 +150,9 @@ def check_valid(victims, table):
             # It has no model of the example's name; test_model_check.py has some.
             if " /v1/model-checks/" in name and status in (404, 503):
                 continue
+            # It has no master key; test_encryption.py has one.
+            if name.endswith("/rotate-key") and status == 400:
+                continue
             # It has no roots, and the victim has tenants; test_publications.py publishes.
             if (" /v1/publications/" in name and status in (403, 404)) or (
                     name.endswith("/publish") and status == 400):

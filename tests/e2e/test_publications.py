@@ -374,7 +374,7 @@ def test_damage_fails_by_name_and_an_unchecked_publication_is_refused(site: Site
     for path, data in objects.items():
         path.write_bytes(bytes(len(data)))
     site.attach("frail", max_age_s=2)
-    status, reply = site.ask("POST", "/collections/frail/points/scroll", {})
+    status, reply = site.ask("POST", "/collections/frail/points/scroll", {"with_vector": True})
     assert status >= 500 and any(path.name in json.dumps(reply) for path in objects), reply
     for path, data in objects.items():
         path.write_bytes(data)
