@@ -356,8 +356,8 @@ static enum shoal_err fetch_whole(const struct segment *s, uint32_t i, struct er
 {
     struct segment_remote *r = s->remote;
     struct remote_space *space = &r->spaces[i];
-    struct block_stream streams[SEGMENT_PARTS_LEN + SPACE_PARTS_LEN];
-    struct slice bytes[SEGMENT_PARTS_LEN + SPACE_PARTS_LEN];
+    struct block_stream streams[(size_t)SEGMENT_PARTS_LEN + SPACE_PARTS_LEN];
+    struct slice bytes[(size_t)SEGMENT_PARTS_LEN + SPACE_PARTS_LEN];
     TRY(sealed_request_status(why));
     SCOPED_LOCK(&r->lock);
     if (atomic_load(&space->whole) != NULL) {
@@ -368,8 +368,8 @@ static enum shoal_err fetch_whole(const struct segment *s, uint32_t i, struct er
     }
     memcpy(streams, r->parts, SEGMENT_PARTS_LEN * sizeof(*streams));
     memcpy(streams + SEGMENT_PARTS_LEN, space->notes.parts, SPACE_PARTS_LEN * sizeof(*streams));
-    TRY(sealed_reader_hold(r->reader, streams, SEGMENT_PARTS_LEN + SPACE_PARTS_LEN, NULL, bytes,
-                           why));
+    TRY(sealed_reader_hold(r->reader, streams, (size_t)SEGMENT_PARTS_LEN + SPACE_PARTS_LEN, NULL,
+                           bytes, why));
     const enum shoal_err rc = open_whole(s, i, bytes, why);
     space->is_refused = rc == SHOAL_ECORRUPT;
     return rc;

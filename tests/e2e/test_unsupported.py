@@ -18,6 +18,8 @@ MESSAGE = re.compile(r"(?:err_\w+\([^;\"]*?SHOAL_EUNSUPPORTED,|\.missing =|opena
 #: No request gets 501 with these.
 INTERNAL = {"the issuer has no key for ES256, or for RS256 with 2048 to 8192 bits",  # in the log
             "the server is running in standalone mode",  # 405, as from Qdrant
+            "shard % is sealed, and can only be read",  # A write wakes the collection first.
+            "it is sealed already",  # Only the shards of nodes are sealed.
             "documents are not supported yet"}  # Every route gives the parser an embedder.
 
 

@@ -13,6 +13,7 @@
 #include "shard/state/state_tables.h"
 #include "tests/fuzz/patch.h"
 
+#include <assert.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
@@ -250,6 +251,7 @@ static void patch_one(uint8_t choice, const uint8_t **data, size_t *len)
         patch_next(v->member->forged + v->key_at, v->at + v->len - v->key_at, data, len);
         return;
     }
+    assert(members_len > 1);
     const struct member *m = &members[choice % 4 == 0 ? 0 : 1 + (choice / 4 % (members_len - 1))];
     const size_t at = (choice / 4U) * PIECE_BYTES % (m->len + PIECE_BYTES - 1) / PIECE_BYTES *
                       PIECE_BYTES % m->len;
@@ -288,9 +290,9 @@ static size_t ask_with(struct shard *s, const struct filter *filter, struct aren
         { SHARD_SEARCH, .search = { .vector = vector, .k = 10, .params.exact = true } },
         { SHARD_SEARCH, .what = all,
           .search = { .text = { SLICE_LIT("t"), codes, weights, 2, 1.2F, 0.75F, 2 }, .k = 10 } },
-        { SHARD_WORDS, .words = { SLICE_LIT("t"), SLICE_LIT("w1 v2") } },
-        { SHARD_FETCH, .what = all, .fetch = { ids, 3 } },
-        { SHARD_FETCH, .what.attachment = true, .fetch = { ids, 3 } },
+        { SHARD_WORDS, .words = { .key = SLICE_LIT("t"), .text = SLICE_LIT("w1 v2") } },
+        { SHARD_FETCH, .what = all, .fetch = { ids, 3, NULL } },
+        { SHARD_FETCH, .what.attachment = true, .fetch = { ids, 3, NULL } },
         { SHARD_SCROLL, .scroll = { .limit = 100, .what = all } },
         { SHARD_ORDER, .order = { SLICE_LIT("n"), true, .limit = 100, .what = all } },
         { SHARD_FACET, .facet = { SLICE_LIT("k"), .limit = 10 } },

@@ -99,7 +99,7 @@ static void expect_by(struct rig *r, const char *json, unsigned bits)
           .search = { .vector = origin, .k = POINTS_MAX, .ids = ids, .ids_len = POINTS_MAX } },
         { .kind = SHARD_SEARCH,
           .search = { .text = text, .k = POINTS_MAX, .ids = ids, .ids_len = POINTS_MAX } },
-        { .kind = SHARD_FETCH, .what.filter = f, .fetch = { ids, POINTS_MAX } },
+        { .kind = SHARD_FETCH, .what.filter = f, .fetch = { ids, POINTS_MAX, NULL } },
         { .kind = SHARD_SCROLL, .scroll = { .limit = POINTS_MAX, .filter = f } },
         { .kind = SHARD_ORDER,
           .order = { .key = SLICE_LIT("n"), .limit = POINTS_MAX, .filter = f } },

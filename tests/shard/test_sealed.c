@@ -108,7 +108,7 @@ static int setup(void **state)
     f->rig.config.schema = sample_schema();
     f->rig.config.options.spaces[0].index = INDEX_IVF_FLAT;
     rig_open(&f->rig);
-    sample_fill(&f->rig, &f->seeded.source, (uint32_t)test_rounds(12, 150));
+    sample_fill(&f->rig, &f->seeded.source, test_rounds(12, 150));
     note_answers(f);
     memory_source_init(&f->source);
     f->head = buf_make(INT32_MAX);

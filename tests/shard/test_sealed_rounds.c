@@ -96,7 +96,7 @@ static void test_a_fetch_by_ids_takes_two_rounds(void **state)
     }
     open_cold(f);
     const struct shard_answer a = ask(
-        f, (struct shard_request){ SHARD_FETCH, .what = payloads, .fetch = { ids, WANTED } });
+        f, (struct shard_request){ SHARD_FETCH, .what = payloads, .fetch = { ids, WANTED, NULL } });
     assert_int_equal(a.len, WANTED);
     assert_true(a.records[WANTED - 1].payload.len > 0);
     assert_in_range(f->source.rounds, 1, 2);

@@ -377,7 +377,9 @@ static void test_scorers_find_their_hits(void **state)
 {
     struct world *w = *state;
     float examples[2][DIM];
-    struct shard_query q = { .vector = examples[0], .scorer = { SCORER_BEST, 2, 1 }, .k = K };
+    struct shard_query q = { .vector = examples[0],
+                             .scorer = { SCORER_BEST, 2, 1, NULL, NULL },
+                             .k = K };
     draw_vector(w, 5, examples[0]);
     draw_vector(w, 6, examples[1]);
     open_cold(w, LARGE_CACHE);
@@ -412,7 +414,8 @@ static void test_the_vectors_of_a_page_come_together(void **state)
 static struct shard_answer rank_texts(struct shard *s, const char *words, const char *filter,
                                       struct arena *arena)
 {
-    struct shard_request q = { SHARD_WORDS, .words = { SLICE_LIT("text"), slice_from_str(words) } };
+    struct shard_request q = { SHARD_WORDS, .words = { .key = SLICE_LIT("text"),
+                                                       .text = slice_from_str(words) } };
     q.words.filter = test_filter(filter);
     const struct shard_words counts = ask(s, q, arena).words;
     float *weights = arena_array(arena, counts.len, sizeof(*weights));

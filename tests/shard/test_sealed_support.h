@@ -16,8 +16,8 @@
 static const char *const sample_filters[] = {
     NULL,
     "{\"must\":[{\"key\":\"tag\",\"match\":{\"value\":\"t3\"}}]}",
-    "{\"must\":[{\"key\":\"n\",\"range\":{\"gte\":200,\"lt\":450}}],"
-    "\"must_not\":[{\"key\":\"tag\",\"match\":{\"any\":[\"t1\",\"t2\"]}}]}",
+    ("{\"must\":[{\"key\":\"n\",\"range\":{\"gte\":200,\"lt\":450}}],"
+     "\"must_not\":[{\"key\":\"tag\",\"match\":{\"any\":[\"t1\",\"t2\"]}}]}"),
     "{\"must\":[{\"key\":\"text\",\"match\":{\"text\":\"w5\"}}]}",
     "{\"must\":[{\"key\":\"plain\",\"match\":{\"value\":4}}]}", /* It has no index. */
 };
@@ -232,7 +232,8 @@ static inline struct shard_request sample_request(size_t number, struct arena *a
     case ASK_WORDS:
     case ASK_BM25:
         return (struct shard_request){ .kind = SHARD_WORDS,
-                                       .words = { SLICE_LIT("text"), SLICE_LIT("w3 w77 w300") } };
+                                       .words = { .key = SLICE_LIT("text"),
+                                                  .text = SLICE_LIT("w3 w77 w300") } };
     case ASK_SCROLL:
         return (struct shard_request){ .kind = SHARD_SCROLL,
                                        .scroll = { &ids[number], 150, .what = what } };
@@ -249,11 +250,11 @@ static inline struct shard_request sample_request(size_t number, struct arena *a
     case ASK_FETCH:
         return (struct shard_request){ .kind = SHARD_FETCH,
                                        .what = { .with_payload = true, .spaces = 3 },
-                                       .fetch = { ids, 100 } };
+                                       .fetch = { ids, 100, NULL } };
     case ASK_ATTACHMENTS:
         return (struct shard_request){ .kind = SHARD_FETCH,
                                        .what.attachment = true,
-                                       .fetch = { ids, SAMPLE_ATTACHMENTS + 1 } };
+                                       .fetch = { ids, SAMPLE_ATTACHMENTS + 1, NULL } };
     case ASK_INFO: return (struct shard_request){ .kind = SHARD_INFO };
     default: return q;
     }

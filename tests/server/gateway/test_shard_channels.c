@@ -409,8 +409,9 @@ static void test_searches_are_the_same_either_way(void **state)
         .ids = ids, .ids_len = POINTS, .formula = { formula, 1, scores }, .k = 5
     };
     assert_same(f, &q, 5);
-    const struct shard_request words = { .kind = SHARD_WORDS,
-                                         .words = { SLICE_LIT("t"), SLICE_LIT("fox 3") } };
+    const struct shard_request words = {
+        .kind = SHARD_WORDS, .words = { .key = SLICE_LIT("t"), .text = SLICE_LIT("fox 3") }
+    };
     struct channel_call call;
     ask(f->local[0], &words, &call);
     assert_int_equal(call.result.words.len, 2);
@@ -447,8 +448,8 @@ static void test_reads_are_the_same_either_way(void **state)
     create_index(f, "{\"field_name\":\"k\",\"field_schema\":\"keyword\"}");
     create_index(f, "{\"field_name\":\"t\",\"field_schema\":{\"type\":\"text\",\"scoring\":true}}");
     const struct shard_request requests[] = {
-        { .kind = SHARD_FETCH, .what = all, .fetch = { ids, LEN(ids) } },
-        { .kind = SHARD_FETCH, .what = values, .fetch = { ids, LEN(ids) } },
+        { .kind = SHARD_FETCH, .what = all, .fetch = { ids, LEN(ids), NULL } },
+        { .kind = SHARD_FETCH, .what = values, .fetch = { ids, LEN(ids), NULL } },
         { .kind = SHARD_SCROLL, .scroll = { .limit = 4, .what = all } },
         { .kind = SHARD_SCROLL, .scroll = { .offset = &ids[4], .limit = POINTS, .filter = some } },
         { .kind = SHARD_ORDER,
@@ -460,7 +461,7 @@ static void test_reads_are_the_same_either_way(void **state)
                      .limit = 4 } },
         { .kind = SHARD_FACET, .facet = { .key = SLICE_LIT("k"), .limit = 2, .filter = some } },
         { .kind = SHARD_TERMS, .terms = { .space = 1, .terms = terms, .len = LEN(terms) } },
-        { .kind = SHARD_WORDS, .words = { SLICE_LIT("t"), SLICE_LIT("a fox 3") } },
+        { .kind = SHARD_WORDS, .words = { .key = SLICE_LIT("t"), .text = SLICE_LIT("a fox 3") } },
         { .kind = SHARD_COUNT, .count.filter = some },
         { .kind = SHARD_INFO },
         { .kind = SHARD_SEGMENTS },
