@@ -13,7 +13,6 @@
 #include "shard/state/state_tables.h"
 #include "tests/fuzz/patch.h"
 
-#include <assert.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
@@ -251,7 +250,7 @@ static void patch_one(uint8_t choice, const uint8_t **data, size_t *len)
         patch_next(v->member->forged + v->key_at, v->at + v->len - v->key_at, data, len);
         return;
     }
-    assert(members_len > 1);
+    require(members_len > 1);
     const struct member *m = &members[choice % 4 == 0 ? 0 : 1 + (choice / 4 % (members_len - 1))];
     const size_t at = (choice / 4U) * PIECE_BYTES % (m->len + PIECE_BYTES - 1) / PIECE_BYTES *
                       PIECE_BYTES % m->len;
