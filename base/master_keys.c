@@ -277,13 +277,12 @@ static enum shoal_err refuse_master(const struct master_keys *keys, uint64_t id,
     char given[MASTER_KEY_ID_LEN + 1];
     if (keys->len == 0) {
         return err_set(why, SHOAL_EDENIED,
-                       "it needs the master key with the id %016" PRIx64 ", and none was given",
-                       id);
+                       "it needs the key with the id %016" PRIx64 ", and none was given", id);
     }
     master_keys_id(keys, given);
     return err_set(why, SHOAL_EDENIED,
-                   "it needs the master key with the id %016" PRIx64 ", and was given %s%s", id,
-                   given, keys->len > 1 ? " and others" : "");
+                   "it needs the key with the id %016" PRIx64 ", and was given %s%s", id, given,
+                   keys->len > 1 ? " and others" : "");
 }
 
 enum shoal_err master_keys_unwrap(const struct master_keys *keys, const char *purpose,

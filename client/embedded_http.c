@@ -136,6 +136,12 @@ static enum shoal_err refusal(const struct http_exchange *r, struct errbuf *why)
     if (is_denied && len > 0) {
         return err_set(why, SHOAL_EDENIED, "%.*s", len, r->answer.data);
     }
+    if (doc == NULL && len > 0 && (status == 404 || status == 405 || status == 501)) {
+        return err_set(why, SHOAL_EUNAVAILABLE,
+                       "no Shoal server and no publication was reached at %s: a web server answers "
+                       "with status %ld; check the address",
+                       r->server->url, status);
+    }
     return err_set(why, is_denied ? SHOAL_EDENIED : SHOAL_EUNAVAILABLE,
                    "the answer has status %ld: %.*s", status, len, len == 0 ? "" : r->answer.data);
 }

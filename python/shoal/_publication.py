@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import re
 from typing import Any
 
 from ._connection import FILE, Connection
@@ -69,6 +70,10 @@ def request_of(
     name = os.fspath(address)
     if not name:
         raise InvalidRequest("a directory or s3://BUCKET/PREFIX is needed, not an empty text")
+    if "://" not in name and re.match(r"[A-Za-z][A-Za-z0-9+.-]*:", name):  # RFC 3986's scheme
+        raise InvalidRequest(
+            f"{name!r} is no address; write 's3://BUCKET/PREFIX', or for a directory './{name}'"
+        )
     whole = name if "://" in name else os.path.abspath(os.path.expanduser(name))
     given = {"grace_s": None if grace is None else int(grace), "keys": keys}
     return {"address": whole, "force": force} | {k: v for k, v in given.items() if v is not None}

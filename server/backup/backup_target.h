@@ -43,6 +43,7 @@ struct store_channel {
 enum store_trouble {
     TROUBLE_READ,
     TROUBLE_BACKUP,
+    TROUBLE_KEY_FILE, /* It would not open the store after a restart. */
     TROUBLE_SHARING,
     TROUBLE_SLEEPERS, /* the list of them cannot be kept */
     TROUBLE_STRAYS,

@@ -178,6 +178,8 @@ struct backup_request {
 struct key_rotation {
     char master_key[MASTER_KEY_ID_LEN + 1]; /* the id of the one that is needed from now on */
     uint64_t stores;
+    uint64_t rotated; /* those of them that needed another key before */
+    uint64_t keys;    /* how many master keys were loaded */
 };
 
 struct restore_request {

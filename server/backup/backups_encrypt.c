@@ -226,11 +226,12 @@ static enum shoal_err rotate_in_turn(const struct backups_work *work, struct key
     struct store_keys *keys = &work->site->target->keys;
     TRY(check_owner(work, why));
     TRY(backups__encrypt(work, why));
-    SCOPED(store_key_wipe) struct store_key key = store_keys_known(keys);
-    TRY(store_keys_save(keys, bare_store(work), &key, out->master_key, why));
+    bool has_changed = false;
+    TRY(store_keys_rotate(keys, bare_store(work), out->master_key, &has_changed, &out->keys, why));
     log_info("the key of a store was wrapped anew", LOG_STR("store", work->site->target->url),
              LOG_STR("master_key_id", out->master_key));
     out->stores++;
+    out->rotated += has_changed;
     return SHOAL_OK;
 }
 

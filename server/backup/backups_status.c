@@ -404,7 +404,11 @@ static void look_when_due(struct backup_site *site)
 {
     struct store_watch *w = &site->watched;
     struct backup_target *t = site->target;
-    bool is_in_doubt = w->has_failed || atomic_load(&t->has_failed_call);
+    const bool has_lost_key = store_keys_check_file(&t->keys, NULL) != SHOAL_OK;
+    if (!has_lost_key) {
+        backup_target_set_trouble(t, TROUBLE_KEY_FILE, "");
+    }
+    bool is_in_doubt = has_lost_key || w->has_failed || atomic_load(&t->has_failed_call);
     for (size_t i = 0; i < CHANNELS_LEN; i++) {
         is_in_doubt = is_in_doubt || store_channel_stalls(&t->channels[i]);
     }
@@ -423,6 +427,10 @@ static void look_when_due(struct backup_site *site)
                  LOG_ERR(rc, &why));
     }
     w->has_failed = rc != SHOAL_OK;
+    /* Only the look tells whether another gateway has rotated the key meanwhile. */
+    if (rc == SHOAL_OK && has_lost_key && store_keys_check_file(&t->keys, &why) != SHOAL_OK) {
+        backup_target_set_trouble(t, TROUBLE_KEY_FILE, why.text);
+    }
     if (rc == SHOAL_OK && backups__must_encrypt(&work)) {
         job_wake(&site->scrub);
     }

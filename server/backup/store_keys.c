@@ -1,6 +1,7 @@
 #include "server/backup/store_keys.h"
 
 #include <string.h>
+#include <sys/stat.h>
 
 /* An object is the magic and a wrapped key. */
 #define MAGIC "SHOALKY1"
@@ -116,6 +117,22 @@ static enum shoal_err read_object(struct store_keys *k, struct backup_store *sto
     return opened == SHOAL_ECORRUPT || opened == SHOAL_EDENIED ? SHOAL_OK : opened;
 }
 
+static void remember_wrapped(struct store_keys *k, const struct key_object *o)
+{
+    SCOPED_LOCK(&k->mutex);
+    memcpy(k->wrapped, o->bytes + MAGIC_LEN, sizeof(k->wrapped));
+}
+
+static enum shoal_err try_masters(const struct master_keys *masters, const uint8_t *wrapped,
+                                  struct errbuf *why)
+{
+    struct data_key key;
+    const enum shoal_err rc = master_keys_unwrap(masters, PURPOSE,
+                                                 slice_make(wrapped, WRAPPED_KEY_BYTES), &key, why);
+    explicit_bzero(&key, sizeof(key));
+    return rc;
+}
+
 static bool is_bad(const struct key_object *o)
 {
     return o->state.code == SHOAL_ENOTFOUND || o->state.code == SHOAL_ECORRUPT;
@@ -153,6 +170,7 @@ enum shoal_err store_keys_read(struct store_keys *k, struct backup_store *store,
     const struct key_object *used = first->state.code == SHOAL_OK || is_bad(copy) ? first : copy;
     if (used->state.code == SHOAL_OK) {
         remember(k, &used->key, !is_bad(first) && !is_bad(copy));
+        remember_wrapped(k, used);
         return SHOAL_OK;
     }
     if (used->state.code == SHOAL_EDENIED) {
@@ -177,6 +195,28 @@ enum shoal_err store_keys_renew(struct store_keys *k, struct backup_store *store
     err_clear(why);
     TRY(load_masters(k, why));
     return store_keys_read(k, store, why);
+}
+
+/* A pipe cannot be read twice, and a file may be taken away on purpose or be half written. */
+enum shoal_err store_keys_check_file(struct store_keys *k, struct errbuf *why)
+{
+    SCOPED(master_keys_wipe) struct master_keys masters = {};
+    uint8_t wrapped[WRAPPED_KEY_BYTES];
+    struct errbuf cause = {};
+    struct stat file;
+    if (k->source.file == NULL || stat(k->source.file, &file) != 0 || !S_ISREG(file.st_mode) ||
+        master_keys_load(&k->source, &masters, &cause) != SHOAL_OK) {
+        return SHOAL_OK;
+    }
+    mutex_lock(&k->mutex);
+    memcpy(wrapped, k->wrapped, sizeof(wrapped));
+    mutex_unlock(&k->mutex);
+    return try_masters(&masters, wrapped, &cause) != SHOAL_EDENIED
+               ? SHOAL_OK
+               : err_set(why, SHOAL_EDENIED,
+                         "--master-key-file would not open the store after a restart: %s; run "
+                         "`shoal snapshot rotate-key` now, or put that key back",
+                         cause.text);
 }
 
 /* --- collections ------------------------------------------------------------------------------ */
@@ -244,9 +284,26 @@ enum shoal_err store_keys_save(struct store_keys *k, struct backup_store *store,
         }
     }
     remember(k, &o.list[0].key, true);
+    remember_wrapped(k, &o.list[0]);
     if (id != NULL) {
         master_keys_id(&masters, id);
     }
+    return SHOAL_OK;
+}
+
+enum shoal_err store_keys_rotate(struct store_keys *k, struct backup_store *store,
+                                 char id[MASTER_KEY_ID_LEN + 1], bool *has_changed,
+                                 uint64_t *masters_len, struct errbuf *why)
+{
+    SCOPED(key_objects_wipe) struct key_objects former = {};
+    SCOPED(store_key_wipe) struct store_key known = store_keys_known(k);
+    TRY(read_objects(k, store, &former, why));
+    TRY(store_keys_save(k, store, &known, id, why));
+    SCOPED(master_keys_wipe) struct master_keys masters = copy_masters(k);
+    *masters_len = masters.len;
+    masters.len = 1;
+    *has_changed = try_masters(&masters, former.list[0].bytes + MAGIC_LEN, NULL) != SHOAL_OK ||
+                   try_masters(&masters, former.list[1].bytes + MAGIC_LEN, NULL) != SHOAL_OK;
     return SHOAL_OK;
 }
 

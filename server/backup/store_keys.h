@@ -29,8 +29,9 @@ SCOPE_VALUE(struct store_key, store_key_wipe);
 struct store_keys {
     struct key_source source; /* borrowed */
     struct mutex mutex;
-    struct master_keys masters; /* guarded by mutex, as is the next */
+    struct master_keys masters; /* guarded by mutex, as are the next */
     struct store_key known;
+    uint8_t wrapped[WRAPPED_KEY_BYTES]; /* that key, as the store was last seen to have it */
 };
 
 /* `k` is released also after a failure. Errors are those of master_keys_load. */
@@ -50,6 +51,9 @@ SHOAL_MUST_CHECK enum shoal_err store_keys_read(struct store_keys *k, struct bac
 /* Does the same, and loads the master keys again if the store needs another one. */
 SHOAL_MUST_CHECK enum shoal_err store_keys_renew(struct store_keys *k, struct backup_store *store,
                                                  struct errbuf *why);
+/* SHOAL_EDENIED: the key file has changed, and lacks the key that the store was last seen to need.
+ * It reads no store, and runs no command. */
+SHOAL_MUST_CHECK enum shoal_err store_keys_check_file(struct store_keys *k, struct errbuf *why);
 /* Refuses an encrypted object for which no key was found. Returns SHOAL_EDENIED. */
 enum shoal_err store_keys_refuse(const struct store_keys *k, struct errbuf *why);
 
@@ -69,13 +73,18 @@ SHOAL_MUST_CHECK enum shoal_err store_keys_check_ready(struct store_keys *k, str
 SHOAL_MUST_CHECK enum shoal_err store_keys_find(struct store_keys *k, struct backup_store *store,
                                                 struct collection_key *key, struct errbuf *why);
 
-/* The next two need the turn of the backups. */
+/* The next three need the turn of the backups. */
 
 /* Loads the master keys again, wraps the key by the first, and reads it back. `id` gets the name of
  * that master key, and may be NULL. */
 SHOAL_MUST_CHECK enum shoal_err store_keys_save(struct store_keys *k, struct backup_store *store,
                                                 const struct store_key *key,
                                                 char id[MASTER_KEY_ID_LEN + 1], struct errbuf *why);
+/* Saves the known key so. *has_changed: an object did not open with the first master key before.
+ * *masters_len gets the number of master keys. */
+SHOAL_MUST_CHECK enum shoal_err store_keys_rotate(struct store_keys *k, struct backup_store *store,
+                                                  char id[MASTER_KEY_ID_LEN + 1], bool *has_changed,
+                                                  uint64_t *masters_len, struct errbuf *why);
 /* Replaces the object that is lost or damaged by the other, and both by what the process knows. */
 SHOAL_MUST_CHECK enum shoal_err store_keys_mend(struct store_keys *k, struct backup_store *store,
                                                 struct errbuf *why);

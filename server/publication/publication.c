@@ -102,7 +102,8 @@ enum shoal_err publication_cipher_find(struct slice former, const struct key_sou
     }
     return rc == SHOAL_OK
                ? rc
-               : err_set(why, SHOAL_EDENIED, "%s; give that key, or withdraw the publication first",
+               : err_set(why, SHOAL_EDENIED,
+                         "%s; give that key by --key-file, or withdraw the publication first",
                          err_why(why, rc));
 }
 
@@ -188,7 +189,13 @@ static enum shoal_err find_key(struct slice object, const struct publication_rea
 {
     if (is_encrypted(object)) {
         TRY(master_keys_load(&reading->keys, &out->masters, why));
-        return unwrap_key(object, out, why);
+        const enum shoal_err rc = unwrap_key(object, out, why);
+        return rc != SHOAL_EDENIED
+                   ? rc
+                   : err_set(why, rc,
+                             "%s; give it by --key-file, Python's key_file, or a server's "
+                             "--publication-key-file",
+                             err_why(why, rc));
     }
     if (memcmp(object.data, MAGIC, MAGIC_LEN) != 0) {
         return err_set(why, SHOAL_EUNSUPPORTED, "a later version of Shoal has published it");

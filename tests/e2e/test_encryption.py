@@ -314,6 +314,19 @@ def test_rotation_sends_no_data_and_other_gateways_follow(
         assert count(c, restore(c, collection="c")["collections"][0]) == 5
 
 
+def test_a_rotation_that_changes_nothing_says_so_and_a_lost_key_is_told(server: Shoald) -> None:
+    make(server, "c", 5)
+    back_up(server)
+    give_keys(server.data, OLD, NEW)
+    code, said = shoal(server, "snapshot", "rotate-key")
+    assert code == 0 and "nothing was rotated" in said and "FIRST line of keys (1 of 2)" in said
+    give_keys(server.data, NEW)
+    until(lambda: "would not open the store" in str(health(server)), [server])
+    rotations = [server.ok("POST", "/v1/snapshots/rotate-key") for _ in range(2)]
+    assert [(r["stores"], r["rotated"], r["keys"]) for r in rotations] == [(1, 1, 1), (1, 0, 1)]
+    until(lambda: "trouble" not in health(server)[0], [server])
+
+
 def kill_at(bucket: Bucket, server: Shoald, name: str, nth: int = 1) -> threading.Event:
     """Has the server killed when it is about to write the object for the n-th time."""
     killed = threading.Event()
@@ -476,19 +489,20 @@ def test_a_publication_opens_only_with_its_key_which_can_be_rotated(
         assert not shown(before, [*texts, OLD.encode()])
 
         status, said = refusal(b, *attach)
-        assert status == 403 and "needs the master key" in said
+        assert status == 403 and "needs the key" in said
         for body in ({}, {"encrypt": True}, {"keys": NEW}):
             said = refusal(a, "POST", route, {"address": str(place), **body})[1]
-            assert "needs the master key" in said and objects(place) == before
+            assert "needs the key" in said and objects(place) == before
         give_keys(tmp_path / "reader", OLD)
         b.ok(*attach)
         assert found(b, "p")["vector"] == VECTOR and count(b, "p") == 7
-        assert "none was given" in export(place, tmp_path)
+        said = export(place, tmp_path)
+        assert "none was given" in said and "--key-file" in said and "master" not in said
         export(place, tmp_path, SHOALC_KEY_FILE=str(reader_keys))
         assert (tmp_path / "out.jsonl").read_text().count("a plantedword") == 7
 
         assert publish(a, place, keys=f"{NEW}\n{OLD}")["sent_objects"] == 1
-        assert "needs the master key" in refusal(b, *latest)[1]
+        assert "needs the key" in refusal(b, *latest)[1]
         give_keys(tmp_path / "reader", NEW)
         assert count(b, "p") == 7
 

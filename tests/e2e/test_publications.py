@@ -226,7 +226,10 @@ def test_a_sleeper_is_published_and_the_command_line_attaches_it(site: Site,
     site.writer.ok("POST", "/v1/collections/sleepy/sleep")
     address = str(site.root / "sleepy")
     shell = Shell(tmp_path, SHOALC_URL=f"http://{site.writer.http}")
-    assert "published 60 points" in shell.piped("publish", "sleepy", address).raw
+    said = shell.piped("publish", "sleepy", address).raw
+    assert "published 60 points" in said and f" to {address}; " in said
+    for mistyped in ("s3:/bucket/x", "s3:bucket/x", "https:/host/x"):
+        assert "is no address" in shell.shown("publish", "sleepy", mistyped, code=2).notes
     shell.piped("publication", "attach", "twin", address, "--every", "2s", "--max-age", "1h")
     listed = shell.piped("publication", "list").raw
     assert f"twin is attached from {address}: 60 points" in listed

@@ -50,7 +50,7 @@ def test_only_the_named_files_go_and_with_the_commands_credentials(tmp_path: pat
         assert b"tide" not in b"".join(bucket.objects.values())
         assert "tides.md" in user.piped("documents", "s3://bucket/tides", *key).raw
         assert "at noon" in user.piped("context", "s3://bucket/tides", "tide", *key).raw
-        assert "master key" in user.shown("search", "s3://bucket/tides", "tide", code=1).notes
+        assert "--key-file" in user.shown("search", "s3://bucket/tides", "tide", code=1).notes
 
 
 @pytest.mark.skipif(SLOWDOWN > 1, reason="Python would need the sanitizer, too")

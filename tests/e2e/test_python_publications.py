@@ -47,7 +47,7 @@ with shoal.open(embedder=False, local_models=False) as db:
     assert db.publish(f"{root}/secret", key_file=key)["encrypted"]
 with shoal.open(f"{web}/secret", local_models=False, key_file=key) as db:
     assert db.search("safe")[0].document == "safe"
-with pytest.raises(shoal.Error, match="needs the master key"):
+with pytest.raises(shoal.Error, match="needs the key .* key_file"):
     shoal.open(f"{web}/secret", local_models=False)
 with pytest.raises(shoal.Error, match="not encrypted"):
     shoal.open(f"{web}/words", local_models=False, key_file=key)
@@ -58,7 +58,11 @@ with shoal.open(key.with_name("embedded"), embedder=False, local_models=False) a
 assert (key.parent / "embedded/backups/index.json").read_bytes().startswith(b"SHOALEN1")
 with pytest.raises(shoal.NotFound, match="no publication"):
     shoal.open(f"publication:{web}/none")
+with pytest.raises(shoal.Error, match="no publication"):
+    shoal.open(f"{web}/none").search("harbour")
 with shoal.open(server) as db:
+    with pytest.raises(shoal.InvalidRequest, match="is no address"):
+        db.publish("s3:/bucket/x")
     db.create("made", dim=2)
 """
 

@@ -5,6 +5,7 @@
 #include "base/publication_address.h"
 #include "base/scan.h"
 
+#include <ctype.h>
 #include <errno.h>
 #include <limits.h>
 #include <stdio.h>
@@ -38,6 +39,16 @@ static enum shoal_err make_absolute(const char *path, char out[CLI_PATH_MAX], st
                : err_set(why, SHOAL_ETOOBIG, "the path is too long");
 }
 
+/* RFC 3986, section 3.1 */
+static bool begins_with_scheme(const char *word)
+{
+    const char *end = word;
+    while (isalnum((unsigned char)*end) || *end == '+' || *end == '-' || *end == '.') {
+        end++;
+    }
+    return isalpha((unsigned char)word[0]) && *end == ':';
+}
+
 int publication_address(const char *word, char out[CLI_PATH_MAX])
 {
     struct errbuf why = { 0 };
@@ -45,6 +56,11 @@ int publication_address(const char *word, char out[CLI_PATH_MAX])
         return snprintf(out, CLI_PATH_MAX, "%s", word) < CLI_PATH_MAX
                    ? CLI_OK
                    : cli_fail("the address is too long");
+    }
+    if (begins_with_scheme(word)) {
+        cli_notef("\"%s\" is no address; write s3://BUCKET/PREFIX, or for a directory ./%s", word,
+                  word);
+        return CLI_USAGE;
     }
     if (!folder_is_path(word)) {
         cli_notef("\"%s\" is no address; for a directory write ./%s", word, word);
@@ -112,8 +128,10 @@ int publication_publish(const struct cli *cli, const char *address)
         return cli_print_json(reply.result);
     }
     cli_print(reply.result,
-              "published {points:n} point{points:s} ({bytes:size}[{encrypted}, encrypted]); sent "
-              "{sent_objects:n} of "
+              "published {points:n} point{points:s} ({bytes:size}[{encrypted}, encrypted])");
+    printf(" to %s", address);
+    cli_print(reply.result,
+              "; sent {sent_objects:n} of "
               "{objects:n} object{objects:s} ({sent_bytes:size})"
               "[, and removed {removed_objects:n}]\n"
               "[replaced objects that stay, with what was deleted, until a later publish: "

@@ -121,8 +121,17 @@ static int rotate_key(struct cli *cli)
     if (cli_wants_json(cli)) {
         return cli_print_json(reply.result);
     }
+    uint64_t rotated = 0;
+    if (json_get_u64(reply.result, "rotated", &rotated) && rotated == 0) {
+        cli_print(reply.result,
+                  "nothing was rotated: the stores already need the key in the FIRST line of keys "
+                  "(1 of {keys:n}), with the id {master_key_id}\n"
+                  "keep that key; to change it, put the new one above it and repeat this\n");
+        return CLI_OK;
+    }
     cli_print(reply.result,
-              "rotated {stores:n} store{stores:s} to the master key with the id {master_key_id}\n");
+              "rotated {rotated:n} store{rotated:s} to the master key in the first line of keys, "
+              "with the id {master_key_id}\n");
     return CLI_OK;
 }
 

@@ -343,6 +343,11 @@ static const struct json_key rotated_keys[] = {
           "The id of the master key that the stores need from now on. It is no secret." },
     { JSON_FIELD("stores", struct key_rotation, stores),
       .description = "The number of this gateway's stores." },
+    { JSON_FIELD("rotated", struct key_rotation, rotated),
+      .description = "How many of them needed another key before. With 0 nothing was rotated: they "
+                     "need the first key as they did, and a new key below it is not in use." },
+    { JSON_FIELD("keys", struct key_rotation, keys),
+      .description = "How many master keys the gateway has. The stores need the first." },
 };
 static const struct json_type rotated_type = { JSON_OBJECT_TYPE(struct key_rotation,
                                                                 rotated_keys) };
