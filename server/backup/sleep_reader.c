@@ -11,6 +11,7 @@
 #define LOOK_MS 1000U
 #define AGAIN_MS 100U
 #define CONFIRM_NS (2 * NS_PER_S)
+#define REASSESS_NS (10 * NS_PER_S)
 
 _Static_assert(DIRECTORY_AGE_MAX_MS + LOOK_MS < NOTICE_LIFE_MS, "a silent gateway has no cache");
 
@@ -19,6 +20,7 @@ struct sleep_reader {
     struct backup_targets *targets;
     struct job dropper;
     atomic_bool has_opened;
+    _Atomic uint64_t reassess_ns; /* Before then, no read has the scrub assess a loss again. */
 };
 
 static bool names_copy(void *map, const char *name, uint64_t object)
@@ -91,6 +93,16 @@ struct sleeper_opening {
     struct store_wait wait;
 };
 
+/* A copy that counts as lost and opens may be back. The scrub decides, since parts may be bad. */
+static void reassess_if_lost(struct sleep_reader *r, struct backup_target *t, uint64_t object)
+{
+    const uint64_t now_ns = clock_mono_ns(r->config->clock);
+    if (now_ns >= atomic_load(&r->reassess_ns) && backup_target_has_lost(t, object)) {
+        atomic_store(&r->reassess_ns, now_ns + REASSESS_NS);
+        job_wake(t->scrub);
+    }
+}
+
 static enum shoal_err load(void *opening, struct sealed_origin *out, struct errbuf *why)
 {
     const struct sleeper_opening *o = opening;
@@ -121,6 +133,7 @@ static enum shoal_err load(void *opening, struct sealed_origin *out, struct errb
                        "`%s` cannot be read where it sleeps: %s%s", c->name, err_why(why, rc),
                        rc == SHOAL_ECORRUPT ? "; " BACKUP_LOST_ADVICE : "");
     }
+    reassess_if_lost(o->reader, o->target, c->sleep.object);
     const struct slice tenant = owner_label_in(c->name);
     out->place = sealed_copy_place(s->copy);
     out->place.tenant = tenant.len == 0 ? 0 : hash_slice(tenant);

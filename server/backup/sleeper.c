@@ -6,6 +6,7 @@
 #include "server/backup/idle_shards.h"
 #include "server/backup/sealed_copy.h"
 #include "server/backup/sleep_changes.h"
+#include "server/backup/sleep_store.h"
 #include "server/backup/sleep_sync.h"
 #include "server/backup/store_sharing.h"
 #include "server/catalog/catalog_command.h"
@@ -26,6 +27,8 @@
 #define FULL_SYNC_NS (60 * NS_PER_S)
 /* A gateway that has just started has so long to show that it shares the store. */
 #define SHARING_NS (3 * NS_PER_S)
+/* A store that lacks so many of its sleepers, and shows none, is taken for another one. */
+#define WITNESSES_MAX 8U
 
 struct sleeper {
     const struct backups_config *config;
@@ -58,6 +61,39 @@ static uint64_t revision_of(const struct sleeper *s, struct slice name)
     return c == NULL ? 0 : c->revision;
 }
 
+/* The directory of a lost mount takes writes as well as the store did. One snapshot that the
+ * catalog names shows that it is still the store. The caller has the turn, so none is removed. */
+static enum shoal_err check_same_store(const struct sleeper *s, struct errbuf *why)
+{
+    struct backup_target *t = s->target;
+    SCOPED(catalog_map_unref) struct catalog_map *m = directory_map(s->config->directory);
+    const char *lacking = NULL;
+    size_t looks = 0;
+    for (size_t i = 0; i < m->collections_len && looks < WITNESSES_MAX; i++) {
+        const struct catalog_collection *c = m->collections[i];
+        if (!catalog_is_asleep(c) || !backup_target_drew(t, c->sleep.object) ||
+            backup_targets_locate(t->all, c) != t ||
+            gateway_check_zones(s->config->gateway, &c->zones, NULL) != SHOAL_OK) {
+            continue;
+        }
+        struct sleep_store objects = sleep_store_make(backup_target_store(t, CHANNEL_SLEEP),
+                                                      c->sleep.object);
+        const enum shoal_err rc = sleep_store_look(&objects, why);
+        if (rc != SHOAL_ENOTFOUND) {
+            return rc;
+        }
+        err_clear(why);
+        lacking = looks++ == 0 ? c->name : lacking;
+    }
+    return lacking == NULL
+               ? SHOAL_OK
+               : err_set(why, SHOAL_EUNAVAILABLE,
+                         "nothing falls asleep while the store lacks the collections that sleep in "
+                         "it, such as `%s`: it is not mounted, or --backup-to names another store. "
+                         "Bring it back, or restore or delete those that are lost",
+                         lacking);
+}
+
 /* Seals a collection that was closed with this revision, and gives its shards up.
  * The store lists it first, so that it never has the only copy without saying so. */
 static enum shoal_err send_closed(struct sleeper *s, const struct catalog_collection *c,
@@ -75,6 +111,7 @@ static enum shoal_err send_closed(struct sleeper *s, const struct catalog_collec
     TRY(sealed_copy_send(s->target, &order, &copy, why));
     *sent = copy.sent;
     TRY(backup_target_check_expiry(s->target, why)); /* The rule may cover only these objects. */
+    TRY(check_same_store(s, why));                   /* It may have gone meanwhile. */
     TRY(sleep_sync_list(s->target, c, &copy.sleep, copy.bytes, why));
     buf_init(&command, CATALOG_COMMAND_MAX);
     (void)catalog_command_sleep(&command, name, revision, copy.sleep.points, copy.sleep.sha256);
@@ -148,6 +185,7 @@ static enum shoal_err sleep_in_turn(struct sleeper *s, struct slice name, uint64
         return c == NULL ? refuse_no_collection(why, name) : SHOAL_OK;
     }
     TRY_PREFIX(backup_target_admit(s->target, c, why), why, "collection %s", c->name);
+    TRY(check_same_store(s, why));
     TRY(check_sharing(s, c, until_ns < deadline_ns ? until_ns : deadline_ns, why));
     return fall_asleep(s, c, deadline_ns, why);
 }
@@ -178,7 +216,8 @@ static bool sleep_if_idle(struct sleeper *s, const struct catalog_collection *c,
     if (rc != SHOAL_OK) {
         return true; /* Somebody else is at work, and the next round comes back to it. */
     }
-    rc = check_sharing(s, c, 0, &why);
+    rc = check_same_store(s, &why);
+    rc = rc != SHOAL_OK ? rc : check_sharing(s, c, 0, &why);
     const bool store_answers = rc == SHOAL_OK || rc == SHOAL_ECONFLICT;
     if (rc == SHOAL_OK) {
         const uint64_t deadline_ns = after_ns(s, SEND_NS);

@@ -136,3 +136,36 @@ def test_nothing_sleeps_in_a_store_that_another_gateway_does_not_share(tmp_path)
         until(lambda: a.call("POST", "/v1/collections/c/sleep")[0] == 200, [a, b])
         until(lambda: sleeping(b), [b])
         assert count(b, "c") == 5
+
+
+def test_nothing_falls_asleep_in_a_store_that_lacks_its_sleepers(tmp_path):
+    store, away = tmp_path / "store", tmp_path / "away"
+    with server(tmp_path, "a") as a:
+        for name in ("first", "second", "third"):
+            make(a, name, 2)
+        sleep(a, "first")
+        store.rename(away)
+        status, answer = a.call("POST", "/v1/collections/second/sleep")
+        assert status == 503 and "such as `first`: it is not mounted" in answer["status"]["error"]
+        assert list(sleeping(a)) == ["first"] and not list(store.glob("sleeping/*"))
+        shutil.copytree(away, store, dirs_exist_ok=True)
+        sleep(a, "second")
+        (store / "sleeping").rename(tmp_path / "lost")
+        assert a.call("POST", "/v1/collections/third/sleep")[0] == 503
+        for name in ("first", "second"):
+            a.ok("DELETE", f"/collections/{name}")
+        sleep(a, "third")
+        assert count(a, "third") == 2
+
+
+def test_the_status_recovers_when_a_lost_sleeper_is_read_again(tmp_path):
+    objects, away = tmp_path / "store/sleeping", tmp_path / "away"
+    with server(tmp_path, "a") as a:
+        make(a, "c", 2)
+        sleep(a, "c")
+        objects.rename(away)
+        assert a.call("POST", "/collections/c/points/count", {})[0] == 500
+        until(lambda: "damaged: c" in health(a)[0].get("trouble", ""), [a])
+        away.rename(objects)
+        assert count(a, "c") == 2
+        until(lambda: "trouble" not in health(a)[0], [a])
