@@ -166,6 +166,8 @@ def test_the_status_recovers_when_a_lost_sleeper_is_read_again(tmp_path):
         objects.rename(away)
         assert a.call("POST", "/collections/c/points/count", {})[0] == 500
         until(lambda: "damaged: c" in health(a)[0].get("trouble", ""), [a])
+        assert not a.ok("POST", "/v1/snapshots/verify")["sound"]
         away.rename(objects)
         assert count(a, "c") == 2
-        until(lambda: "trouble" not in health(a)[0], [a])
+        # Without the read, only the next look at the store would find out, a minute later.
+        until(lambda: "trouble" not in health(a)[0], [a], seconds=30)
