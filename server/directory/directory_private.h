@@ -129,7 +129,7 @@ struct directory {
     size_t told_len;                              /* so far */
     /* The watch of another process: */
     struct catalog_route route;
-    struct directory_line *line; /* under way to */
+    struct directory_line *line;    /* under way to */
     struct catalog_map *watch_base; /* the map with which it was asked; of the follower */
     enum watch_state watch;
     enum shoal_err watch_rc;
