@@ -13,11 +13,13 @@
 #define SAMPLE_BATCH 500
 #define SAMPLE_ATTACHMENTS 6
 
+static const char sample_range_filter[] =
+    "{\"must\":[{\"key\":\"n\",\"range\":{\"gte\":200,\"lt\":450}}],"
+    "\"must_not\":[{\"key\":\"tag\",\"match\":{\"any\":[\"t1\",\"t2\"]}}]}";
 static const char *const sample_filters[] = {
     NULL,
     "{\"must\":[{\"key\":\"tag\",\"match\":{\"value\":\"t3\"}}]}",
-    ("{\"must\":[{\"key\":\"n\",\"range\":{\"gte\":200,\"lt\":450}}],"
-     "\"must_not\":[{\"key\":\"tag\",\"match\":{\"any\":[\"t1\",\"t2\"]}}]}"),
+    sample_range_filter,
     "{\"must\":[{\"key\":\"text\",\"match\":{\"text\":\"w5\"}}]}",
     "{\"must\":[{\"key\":\"plain\",\"match\":{\"value\":4}}]}", /* It has no index. */
 };
