@@ -135,7 +135,7 @@ static void test_a_sleeper_is_printed_briefly_and_keeps_its_options(void **state
     assert_int_equal(run(f, catalog_command_close(fresh(), NAME, get(f, "s")->revision, 7)),
                      SHOAL_OK);
     assert_int_equal(run(f, catalog_command_sleep(fresh(), NAME, f->value, 5, SUM)), SHOAL_OK);
-    assert_null(strstr(get(f, "s")->text, "nprobe"));
+    assert_false(slice_contains(slice_make(get(f, "s")->text, get(f, "s")->text_len), "nprobe"));
     assert_int_equal(catalog_map_print(f->map, &text), SHOAL_OK);
     assert_int_equal(catalog_map_parse(buf_slice(&text), &parsed, NULL), SHOAL_OK);
     const struct space_options *o = &catalog_map_find(parsed, NAME)->options.spaces[0];
