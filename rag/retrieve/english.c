@@ -25,7 +25,7 @@ static const char *const others[] = {
 /* These are small words elsewhere, and words, names or abbreviations in English. */
 static const char also_english[] =
     "ad ai also alt bare bat bin ca care cat ci cite come dies die dig dir dog door dos drug end "
-    "era eta etc eu face fan gain ham hat hay hotel ii ill ini inn io lap man men met min mine "
+    "era eta etc eu face fan gain ham hat hay hi hotel ii ill ini inn io lap man men met min mine "
     "mint mit mod mode moral multi name non num one op os pa par per pet pic pod pot res sale sea "
     "sense sig sin sit son sub sue take tale tile till ton tons us van var want war";
 

@@ -26,6 +26,7 @@ static void test_english_is_told_by_its_small_words(void **state)
                                              "WHO WAS THE MAYOR?",
                                              "How do I use dpkg-statoverride",
                                              "umask",
+                                             "Hi!",
                                              "XK-1042",
                                              "2fa",
                                              "training budget per year",
