@@ -2,7 +2,7 @@
 
 #include "base/bytes.h"
 #include "base/digest.h"
-#include "base/scan.h"
+#include "base/hex.h"
 
 #include <gnutls/crypto.h>
 #include <string.h>
@@ -46,28 +46,12 @@ struct cipher_key cipher_key_derive(const struct cipher_key *parent, const char 
 
 void cipher_key_print(const struct cipher_key *key, char out[CIPHER_KEY_HEX_LEN + 1])
 {
-    static const char digits[] = "0123456789abcdef";
-    for (size_t i = 0; i < CIPHER_KEY_BYTES; i++) {
-        out[2 * i] = digits[key->bytes[i] >> 4];
-        out[(2 * i) + 1] = digits[key->bytes[i] & 15];
-    }
-    out[CIPHER_KEY_HEX_LEN] = '\0';
+    hex_print(key->bytes, CIPHER_KEY_BYTES, out);
 }
 
 bool cipher_key_parse(struct slice text, struct cipher_key *out)
 {
-    if (text.len != CIPHER_KEY_HEX_LEN) {
-        return false;
-    }
-    for (size_t i = 0; i < CIPHER_KEY_BYTES; i++) {
-        const int high = hex_value(text.data[2 * i]);
-        const int low = hex_value(text.data[(2 * i) + 1]);
-        if (high < 0 || low < 0) {
-            return false;
-        }
-        out->bytes[i] = (uint8_t)((high << 4) | low);
-    }
-    return cipher_key_is_set(out);
+    return text.len == CIPHER_KEY_HEX_LEN && hex_parse(text, out->bytes) && cipher_key_is_set(out);
 }
 
 /* --- AES-GCM ---------------------------------------------------------------------------------- */

@@ -1,5 +1,6 @@
 #include "base/digest.h"
 
+#include "base/hex.h"
 #include "base/mem.h"
 
 #include <ctype.h>
@@ -40,15 +41,10 @@ void digest_update(struct digest *d, const void *data, size_t len)
 
 void digest_end(struct digest *d, char out[DIGEST_HEX_LEN + 1])
 {
-    static const char digits[] = "0123456789abcdef";
     uint8_t sum[DIGEST_LEN];
     gnutls_hash_deinit(d->hash, sum);
     d->hash = NULL;
-    for (size_t i = 0; i < sizeof(sum); i++) {
-        out[2 * i] = digits[sum[i] >> 4];
-        out[2 * i + 1] = digits[sum[i] & 15];
-    }
-    out[DIGEST_HEX_LEN] = '\0';
+    hex_print(sum, sizeof(sum), out);
 }
 
 void digest_of(const void *data, size_t len, char out[DIGEST_HEX_LEN + 1])

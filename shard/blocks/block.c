@@ -3,6 +3,7 @@
 #include "base/bytes.h"
 #include "base/digest.h"
 #include "base/hash.h"
+#include "base/hex.h"
 #include "base/mem.h"
 #include "base/order.h"
 
@@ -10,12 +11,7 @@ static_assert(BLOCK_NAME_BYTES == DIGEST_LEN, "a name is a digest");
 
 void block_name_hex(const struct block_name *name, char out[BLOCK_NAME_HEX_LEN + 1])
 {
-    static const char digits[] = "0123456789abcdef";
-    for (size_t i = 0; i < BLOCK_NAME_BYTES; i++) {
-        out[2 * i] = digits[name->bytes[i] >> 4];
-        out[(2 * i) + 1] = digits[name->bytes[i] & 15];
-    }
-    out[BLOCK_NAME_HEX_LEN] = '\0';
+    hex_print(name->bytes, BLOCK_NAME_BYTES, out);
 }
 
 /* --- checksums -------------------------------------------------------------------------------- */

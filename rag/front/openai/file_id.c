@@ -1,7 +1,7 @@
 #include "rag/front/openai/file_id.h"
 
 #include "base/buf.h"
-#include "base/scan.h"
+#include "base/hex.h"
 #include "base/scope.h"
 #include "rag/background/retention.h"
 
@@ -60,19 +60,6 @@ bool file_id_has_place(struct slice id)
     return slice_begins(id, PLACE_PREFIX);
 }
 
-static bool read_hex(struct slice digits, char *out)
-{
-    for (size_t i = 0; i + 1 < digits.len; i += 2) {
-        const int high = hex_value(digits.data[i]);
-        const int low = hex_value(digits.data[i + 1]);
-        if (high < 0 || low < 0) {
-            return false;
-        }
-        out[i / 2] = (char)((high * 16) + low);
-    }
-    return digits.len % 2 == 0;
-}
-
 enum shoal_err file_id_read(struct slice id, struct arena *arena, struct file_place *out,
                             struct errbuf *why)
 {
@@ -81,7 +68,7 @@ enum shoal_err file_id_read(struct slice id, struct arena *arena, struct file_pl
     const size_t len = digits.len / 2;
     char *bytes = arena_array(arena, len + 3, 1); /* The zeros end each text that is missing. */
     TRY_ALLOC(bytes);
-    const bool is_hex = read_hex(digits, bytes);
+    const bool is_hex = hex_parse(digits, bytes);
     out->store = slice_from_str(bytes);
     out->tenant = slice_from_str(bytes + out->store.len + 1);
     const size_t at = out->store.len + out->tenant.len + 2;
