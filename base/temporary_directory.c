@@ -170,7 +170,7 @@ void temporary_directory_free(struct temporary_directory *d)
     mem_free(d);
 }
 
-/* Other threads may still write. What they add meanwhile is left to a later process. */
+/* Other threads may still write. A later process removes the files that they add. */
 __attribute__((destructor)) static void remove_at_exit(void)
 {
     SCOPED_LOCK(&mutex);
