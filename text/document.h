@@ -126,8 +126,8 @@ struct document {
     struct document_column *columns;
     struct document_cell *cells;
     uint32_t blocks_len, columns_len, cells_len;
-    struct places places; /* of single lines; an excerpt has none */
     bool is_cut;          /* Its sender has made each paragraph a passage. This is not stored. */
+    struct places places; /* of single lines; an excerpt has none */
 };
 
 /* The blocks from `first` up to but without `end`. */
