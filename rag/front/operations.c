@@ -73,8 +73,8 @@ static const struct operation documents[] = {
     /* documents and questions */
     { "get_collections", "GET", "/v1/collections", NEEDS_READ, OPTION_TIMEOUT, READS | LISTS,
       .handler = &list_collections_handler, .tag = "Documents" },
-    { "create_documents", "PUT", "/v1/collections/{c}", NEEDS_MANAGE, OPTION_TIMEOUT, SLOW,
-      .handler = &create_documents_handler, .route = rest_create_documents },
+    { "create_documents", "PUT", "/v1/collections/{c}", NEEDS_MANAGE, OPTION_TIMEOUT,
+      SLOW | PRESERVES, .handler = &create_documents_handler, .route = rest_create_documents },
     { "describe_collection", "GET", "/v1/collections/{c}", NEEDS_READ, OPTIONS_READ | OPTION_TENANT,
       READS | WAITS, .handler = &describe_collection_handler },
     { "change_collection", "PATCH", "/v1/collections/{c}", NEEDS_MANAGE, OPTION_TIMEOUT, WAITS,
@@ -176,7 +176,7 @@ static const struct operation documents[] = {
 
     /* MCP. A tool is a call of its own operation, with that one's right and limits. */
     { "mcp", "POST", "/mcp", NEEDS_READ, OPTION_TIMEOUT | OPTION_PARTIAL,
-      READS | FREE | SLOW | GENERATES, .handler = &mcp_handler, .route = rest_mcp,
+      READS | FREE | SLOW | GENERATES | DELEGATES, .handler = &mcp_handler, .route = rest_mcp,
       .form = ROUTE_BARE, .tag = "MCP" },
 
     /* OpenAI's API */
@@ -199,7 +199,7 @@ static const struct operation documents[] = {
       .handler = &delete_response_handler, .form = ROUTE_OPENAI },
 
     /* OpenAI's files and vector stores. A collection is checked by the operations beneath. */
-    { "create_upload", "POST", "/v1/files", NEEDS_WRITE, 0, SLOW | LISTS,
+    { "create_upload", "POST", "/v1/files", NEEDS_WRITE, 0, SLOW | LISTS | PRESERVES,
       .handler = &create_upload_handler, .route = rest_upload_file, .form = ROUTE_OPENAI,
       .tag = "Vector stores" },
     { "list_uploads", "GET", "/v1/files", NEEDS_READ, 0, READS | SLOW | LISTS,
@@ -210,7 +210,7 @@ static const struct operation documents[] = {
       .handler = &read_upload_handler, .route = rest_read_upload, .form = ROUTE_OPENAI },
     { "delete_upload", "DELETE", "/v1/files/{id}", NEEDS_WRITE, 0, SLOW | LISTS,
       .handler = &delete_upload_handler, .form = ROUTE_OPENAI },
-    { "create_store", "POST", "/v1/vector_stores", NEEDS_MANAGE, 0, SLOW | LISTS,
+    { "create_store", "POST", "/v1/vector_stores", NEEDS_MANAGE, 0, SLOW | LISTS | PRESERVES,
       .handler = &create_store_handler, .form = ROUTE_OPENAI },
     { "list_stores", "GET", "/v1/vector_stores", NEEDS_READ, 0, READS | SLOW | LISTS,
       .handler = &list_stores_handler, .form = ROUTE_OPENAI },

@@ -24,6 +24,8 @@ enum operation_flag {
     OPERATION_REPEATABLE = 256,  /* It writes, and is run again if it meets the split of a shard. */
     OPERATION_GENERATES = 512,   /* It may wait for a language model, and has threads of its own. */
     OPERATION_RIGHTS = 2048,     /* It changes keys or rights, and has threads of its own. */
+    OPERATION_PRESERVES = 4096,  /* It writes, but deletes and replaces nothing that is stored. */
+    OPERATION_DELEGATES = 16384, /* It calls other operations, which may write. */
     OPERATION_COMPARES = 1024 /* It compares vectors, and so misses points that wait for theirs. */
 };
 

@@ -242,6 +242,13 @@ static void put_parameters(struct json_writer *w, const void *entry)
     openapi_put_parameters(w, e->op, reads_query ? e->types->request : NULL, e->components);
 }
 
+/* A write counts as destructive unless its row says otherwise, so an oversight loses no data. */
+static bool is_destructive(const struct operation *op)
+{
+    return (op->flags & OPERATION_DELEGATES) != 0 ||
+           (op->flags & (OPERATION_READS | OPERATION_PRESERVES)) == 0;
+}
+
 static void put_operation(struct json_writer *w, const struct entry *e)
 {
     char method[sizeof("OPTIONS")] = "";
@@ -253,6 +260,7 @@ static void put_operation(struct json_writer *w, const struct entry *e)
     JSON_ADD(w, KV_OBJECT(method, KV("operationId", e->op->name),
                           KV_BY(NULL, put_summary, e->types), KV_ARRAY("tags", KV(NULL, e->tag)),
                           KV_AS("x-right", &e->op->right, rest_right_type),
+                          KV_BOOL("x-destructive", is_destructive(e->op)),
                           KV_IF(e->op->right == NEEDS_NOTHING, KV_ARRAY("security", KV_NONE)),
                           KV_BY("parameters", put_parameters, e),
                           KV_IF(has_body, KV_BY("requestBody", put_request, e)),
