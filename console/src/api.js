@@ -63,11 +63,17 @@ export function keyHeader(key = storedKey()) {
 }
 
 /**
- * A tag for templates that encodes each value as one part of a path or query.
+ * A tag for templates that encodes each value as one part of a path or query. It refuses a name that would
+ * lead to another path.
  * @param {TemplateStringsArray} parts
  * @param {(string | number)[]} values
  */
 export function path(parts, ...values) {
+  for (const [i, value] of values.entries()) {
+    if (!parts[i].endsWith("/")) continue;
+    if (value === "") throw new Error("The name is blank.");
+    if (value === "." || value === "..") throw new Error(`A browser cannot send the name “${value}”.`);
+  }
   return String.raw({ raw: parts }, ...values.map(encodeURIComponent));
 }
 
@@ -93,10 +99,11 @@ export function parseJson(text) {
 /**
  * @param {number} status
  * @param {string} body
+ * @param {string | null} type of the body. The page of a proxy is not shown as a reason.
  */
-function refusal(status, body) {
+function refusal(status, body, type) {
   let lacksShard = false;
-  let detail = body || `The server answered with the status ${status}.`;
+  let detail = (!type?.includes("html") && body) || `The server answered with the status ${status}.`;
   try {
     const reply = JSON.parse(body);
     detail = reply.status?.error ?? reply.error?.message ?? body;
@@ -113,8 +120,31 @@ export function acceptsPartial() {
   return params().get("partial") === "true";
 }
 
-function noAnswer() {
-  return new ApiError(0, "The server does not answer.");
+/** It emits "answered" with each success of `send`, and "lost" when a request gets no answer. */
+export const connectionEvents = new EventTarget();
+
+/**
+ * Waits for a reply or for its body, and gives a failure of the network a plain message.
+ * @template T
+ * @param {Promise<T>} transfer
+ */
+export async function received(transfer) {
+  try {
+    return await transfer;
+  } catch (error) {
+    if (!(error instanceof TypeError)) throw error; // It was aborted, or is no JSON.
+    connectionEvents.dispatchEvent(new Event("lost"));
+    throw new ApiError(0, "The server does not answer.");
+  }
+}
+
+/**
+ * The console's `fetch`. It returns a response of any status.
+ * @param {string} target
+ * @param {RequestInit} [options]
+ */
+export function request(target, options) {
+  return received(fetch(target, { cache: "no-store", ...options }));
 }
 
 /**
@@ -124,7 +154,7 @@ function noAnswer() {
  * @param {{ body?: unknown, signal?: AbortSignal }} options
  */
 export async function send(method, target, { body, signal } = {}) {
-  const response = await fetch(target, {
+  const response = await request(target, {
     method,
     signal,
     headers: {
@@ -133,11 +163,11 @@ export async function send(method, target, { body, signal } = {}) {
       ...(await freshKeyHeader()),
     },
     body: JSON.stringify(body),
-    cache: "no-store",
-  }).catch((error) => {
-    throw signal?.aborted ? error : noAnswer();
   });
-  if (!response.ok) throw refusal(response.status, await response.text());
+  if (!response.ok) {
+    throw refusal(response.status, await received(response.text()), response.headers.get("Content-Type"));
+  }
+  connectionEvents.dispatchEvent(new Event("answered"));
   return response;
 }
 
@@ -150,6 +180,16 @@ function noteCoverage(reply) {
 }
 
 /**
+ * Sends a request, and returns its whole reply, with what stands beside the result.
+ * @param {string} method
+ * @param {string} target
+ * @param {{ body?: unknown, signal?: AbortSignal }} [options]
+ */
+export async function wholeReply(method, target, options) {
+  return parseJson(await received((await send(method, target, options)).text()));
+}
+
+/**
  * Sends a request, and returns the result in its reply.
  * @template T
  * @param {string} method
@@ -158,7 +198,7 @@ function noteCoverage(reply) {
  * @returns {Promise<T>}
  */
 export async function call(method, target, options) {
-  const reply = parseJson(await (await send(method, target, options)).text());
+  const reply = await wholeReply(method, target, options);
   noteCoverage(reply);
   if (reply.result?.backlog && reply.warning) {
     coverageEvents.dispatchEvent(new CustomEvent("pending", { detail: reply.warning }));
@@ -172,7 +212,8 @@ export async function call(method, target, options) {
  */
 export async function* pieces(response) {
   const reader = response.body?.pipeThrough(new TextDecoderStream()).getReader();
-  for (let piece = await reader?.read(); piece && !piece.done; piece = await reader?.read()) {
+  if (!reader) return;
+  for (let piece = await received(reader.read()); !piece.done; piece = await received(reader.read())) {
     yield piece.value;
   }
 }
@@ -207,17 +248,18 @@ export async function* events(response) {
 export async function putFile(target, file, onProgress) {
   const header = await freshKeyHeader();
   return new Promise((resolve, reject) => {
-    const request = new XMLHttpRequest();
-    request.open("PUT", target);
-    for (const [name, value] of Object.entries(header)) request.setRequestHeader(name, value);
-    request.upload.onprogress = (event) => onProgress(event.loaded / event.total);
-    request.upload.onload = () => onProgress(1);
-    request.onerror = () =>
+    const transfer = new XMLHttpRequest();
+    transfer.open("PUT", target);
+    for (const [name, value] of Object.entries(header)) transfer.setRequestHeader(name, value);
+    transfer.upload.onprogress = (event) => onProgress(event.loaded / event.total);
+    transfer.upload.onload = () => onProgress(1);
+    transfer.onerror = () =>
       reject(new ApiError(0, "The file could not be sent: it cannot be opened, or the connection broke."));
-    request.onload = () => {
-      if (request.status === 200) resolve(JSON.parse(request.responseText).result);
-      else reject(refusal(request.status, request.responseText));
+    transfer.onload = () => {
+      if (transfer.status === 200) resolve(JSON.parse(transfer.responseText).result);
+      else
+        reject(refusal(transfer.status, transfer.responseText, transfer.getResponseHeader("Content-Type")));
     };
-    request.send(file);
+    transfer.send(file);
   });
 }

@@ -3,10 +3,10 @@ import { ApiError, call, path } from "./api.js";
 import { listCollections } from "./collections.js";
 import { colour, h } from "./dom.js";
 import { bytes, count, plain } from "./format.js";
+import { live } from "./live.js";
 import { refresh } from "./route.js";
-import { badge, button, card, dialog, field, live, meter, notice, select, table } from "./widgets.js";
+import { badge, button, card, dialog, field, meter, notice, select, table } from "./widgets.js";
 
-const EVERY_MS = 3000;
 /** Each collection costs a request, so only the first ones and the chosen one are drawn. */
 const COLLECTIONS_MAX = 24;
 
@@ -222,7 +222,6 @@ export function clusterTab(view) {
   const mayChange = view.caller.role === "operator";
   return live({
     signal: view.signal,
-    everyMs: EVERY_MS,
     load: () => load(view),
     draw: (picture) => draw(picture, mayChange),
   });

@@ -1,6 +1,7 @@
 // Lists, describes, makes and deletes collections, and knows what the caller may do with them.
 import { call, path } from "./api.js";
 import { h, icon } from "./dom.js";
+import { byName } from "./format.js";
 import { go, link } from "./route.js";
 import { button, dialog, empty, field } from "./widgets.js";
 
@@ -35,13 +36,14 @@ export function onlyReads({ role, grants }) {
 export async function listCollections(signal) {
   /** @type {{ collections: { name: string }[] }} */
   const { collections } = await call("GET", "/collections", { signal });
-  return collections.map(({ name }) => name).sort();
+  return collections.map(({ name }) => name).sort(byName);
 }
 
 /**
  * @typedef {{ size: number, multivector_config?: object }} VectorSettings
  * @typedef {object} CollectionInfo
  * @property {number} points_count
+ * @property {string} [created_at]
  * @property {Record<string, { data_type: string }>} [payload_schema]
  * @property {{ embedder?: string, params: { vectors?: VectorSettings | Record<string, VectorSettings> } }} config
  */
@@ -55,6 +57,7 @@ export async function loadCollection(name, signal) {
   /** @type {CollectionInfo} */
   const {
     points_count,
+    created_at,
     payload_schema = {},
     config,
   } = await call("GET", path`/collections/${name}`, { signal });
@@ -64,6 +67,7 @@ export async function loadCollection(name, signal) {
   );
   return {
     name,
+    created: created_at,
     points: points_count,
     embedder: config.embedder,
     vectors: Object.keys(spaces).filter((space) => !spaces[space].multivector_config),

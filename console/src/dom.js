@@ -3,25 +3,29 @@
 
 /**
  * @param {Child[]} children
- * @returns {(Node | string)[]}
+ * @returns {Node[]}
  */
 function nodes(children) {
   return children.flatMap((child) => {
     if (Array.isArray(child)) return nodes(child);
-    if (child === false || child === null || child === undefined) return [];
-    return child instanceof Node ? child : String(child);
+    if (child === false || child === null || child === undefined || child === "") return [];
+    return child instanceof Node ? child : new Text(String(child));
   });
 }
 
 /**
- * Replaces the children of an element.
+ * Replaces the children of an element. A child that stays is not moved, so it keeps its focus and scrolling.
  * @param {Element} element
  * @param {Child[]} children
  */
 export function fill(element, ...children) {
-  const fragment = new DocumentFragment();
-  for (const node of nodes(children)) fragment.append(node);
-  element.replaceChildren(fragment);
+  const wanted = new Set(nodes(children));
+  for (const old of [...element.childNodes]) if (!wanted.has(old)) old.remove();
+  let next = element.firstChild;
+  for (const node of wanted) {
+    if (node === next) next = next.nextSibling;
+    else element.insertBefore(node, next);
+  }
 }
 
 /**

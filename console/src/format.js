@@ -44,6 +44,15 @@ export function date(text) {
 }
 
 /**
+ * Returns the time of day, and the date unless that is today.
+ * @param {number} ms since 1970
+ */
+export function time(ms) {
+  const then = new Date(ms);
+  return then.toDateString() === new Date().toDateString() ? then.toLocaleTimeString() : date(then.toJSON());
+}
+
+/**
  * Returns a value of a payload, or an id, on one line.
  * @param {unknown} value
  */
@@ -75,3 +84,6 @@ export function place({ section, page, line, ocr }) {
 export function readersOf(readers) {
   return `Readers: ${readers.join(", ") || "nobody"}`;
 }
+
+/** Orders names as people do: in any case, and "2" before "10". */
+export const byName = new Intl.Collator(undefined, { numeric: true }).compare;

@@ -3,7 +3,8 @@ import { call } from "./api.js";
 import { chart } from "./chart.js";
 import { h } from "./dom.js";
 import { duration, number, percent } from "./format.js";
-import { badge, card, empty, live, meter, table } from "./widgets.js";
+import { live } from "./live.js";
+import { badge, card, empty, meter, table } from "./widgets.js";
 
 const KEPT_MS = 600_000;
 const LINES_MAX = 8;

@@ -1,5 +1,5 @@
 // The shell of the console: it signs in, draws the navigation, and shows the screen that the address names.
-import { ApiError, call, coverageEvents, keyEvents, storedKey, storeKey } from "./api.js";
+import { ApiError, call, connectionEvents, coverageEvents, keyEvents, storedKey, storeKey } from "./api.js";
 import { askScreen } from "./ask.js";
 import {
   createCollection,
@@ -12,6 +12,7 @@ import {
 import { conversationList } from "./conversations.js";
 import { documentsScreen } from "./documents.js";
 import { fill, h, icon } from "./dom.js";
+import { connectionNotice, watch } from "./live.js";
 import { currentSession, endSession, finishSignIn, forgetSession } from "./oidc.js";
 import { operateScreen } from "./operate.js";
 import { requestsScreen } from "./requests.js";
@@ -32,6 +33,8 @@ import {
 
 const TITLES = { ask: "Ask", documents: "Documents", search: "Search", operate: "Operate", api: "API" };
 /** @typedef {keyof typeof TITLES} Screen */
+
+const COLLECTIONS_EVERY_MS = 5000;
 
 const main = h("main", { id: "main", tabindex: -1 });
 const sidebar = h("header.sidebar");
@@ -129,6 +132,34 @@ function drawSidebar(view, names, screen) {
 }
 
 /**
+ * Keeps the menu of collections current, and shows the screen anew when its collection has come or gone,
+ * or is another one of that name. Ask and Search also begin anew when it gets its first points.
+ * @param {View} view
+ * @param {Screen} screen
+ * @param {string[]} names
+ * @param {Collection} [shown]
+ */
+function watchCollections(view, screen, names, shown) {
+  const name = params().get("collection");
+  /** @param {string[]} now */
+  async function isOutdated(now) {
+    if (name === null) return now.length > 0;
+    if (now.includes(name) !== names.includes(name)) return true;
+    if (!shown) return false;
+    const { created, points } = await loadCollection(name, view.signal);
+    return created !== shown.created || (screen !== "documents" && shown.points === 0 && points > 0);
+  }
+  async function look() {
+    const now = await listCollections(view.signal);
+    if (screen !== "operate" && screen !== "api" && (await isOutdated(now))) return refresh();
+    if (JSON.stringify(now) !== JSON.stringify(names)) drawSidebar(view, now, screen);
+    names = now;
+  }
+  // After a failure the menu stays. The views and the notice about the connection give the reason.
+  watch({ ...view, everyMs: COLLECTIONS_EVERY_MS }, () => look().catch(() => {}));
+}
+
+/**
  * Operate and API also open when the collections cannot be listed, as over a rate limit.
  * @param {Screen} screen
  * @param {View} view
@@ -140,6 +171,7 @@ async function loadScreen(screen, view) {
   const name = view.params.get("collection") ?? names.at(0);
   remember({ collection: name });
   drawSidebar(view, names, screen);
+  if (screen === "operate" || screen === "api" || name === undefined) watchCollections(view, screen, names);
   if (screen === "operate") return operateScreen(view);
   if (screen === "api") return requestsScreen(view);
   if (name === undefined) {
@@ -147,7 +179,14 @@ async function loadScreen(screen, view) {
     return noCollections(view.caller);
   }
   const screens = { ask: askScreen, documents: documentsScreen, search: searchScreen };
-  return screens[screen]({ ...view, collection: await loadCollection(name, view.signal) });
+  /** @type {Collection | undefined} */
+  let collection;
+  try {
+    collection = await loadCollection(name, view.signal);
+  } finally {
+    watchCollections(view, screen, names, collection);
+  }
+  return screens[screen]({ ...view, collection });
 }
 
 /** @param {unknown} error */
@@ -176,6 +215,10 @@ async function onAddress() {
     if (error instanceof ApiError && error.status === 501 && asked === "") {
       remember({ screen: "search" }); // The database alone has no documents.
       return refresh();
+    }
+    // The screen comes by itself once the server answers again.
+    if (error instanceof ApiError && error.status === 0) {
+      connectionEvents.addEventListener("answered", refresh, { signal });
     }
     content = failedScreen(error);
   }
@@ -217,5 +260,5 @@ coverageEvents.addEventListener("partial", () =>
 coverageEvents.addEventListener("pending", (event) => {
   if (event instanceof CustomEvent) toast("warn", event.detail);
 });
-fill(document.body, h("div.shell", {}, sidebar, main), toastArea());
+fill(document.body, h("div.shell", {}, sidebar, h("div.stage", {}, connectionNotice(), main)), toastArea());
 finishSignIn().then(onAddress, (error) => showSignIn(messageOf(error)));

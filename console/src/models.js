@@ -3,10 +3,9 @@ import { call } from "./api.js";
 import { h } from "./dom.js";
 import { drawFleet, loadFleet } from "./fleet.js";
 import { duration, number } from "./format.js";
+import { live } from "./live.js";
 import { histogram, loadMetrics, observations, quantile } from "./metrics.js";
-import { badge, card, empty, live, table } from "./widgets.js";
-
-const EVERY_MS = 3000;
+import { badge, card, empty, table } from "./widgets.js";
 
 function noModels() {
   const command = h("code", {}, "shoal model list");
@@ -86,7 +85,7 @@ function draw({ models, providers, metrics, fleet }) {
 
 /** @param {View} view */
 export async function modelsTab({ caller, signal }) {
-  if (caller.role !== "tenant") return live({ signal, everyMs: EVERY_MS, load: () => load(signal), draw });
+  if (caller.role !== "tenant") return live({ signal, load: () => load(signal), draw });
   /** @type {{ data: { id: string, kind: string, context_length?: number }[] }} */
   const { data } = await call("GET", "/v1/models", { signal });
   const rows = data.map(({ id, kind, context_length }) => [

@@ -3,10 +3,11 @@ import { call } from "./api.js";
 import { chart } from "./chart.js";
 import { h } from "./dom.js";
 import { count, duration, number, percent } from "./format.js";
+import { live } from "./live.js";
 import { histogram, loadMetrics, observations, quantile, since, total } from "./metrics.js";
 import { problemNotice } from "./problems.js";
 import { link } from "./route.js";
-import { badge, card, live, meter, table } from "./widgets.js";
+import { badge, card, meter, table } from "./widgets.js";
 
 /** @import { Histogram } from "./metrics.js" */
 

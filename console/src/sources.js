@@ -2,9 +2,8 @@
 import { call, path } from "./api.js";
 import { h } from "./dom.js";
 import { count, date, number } from "./format.js";
-import { badge, button, card, empty, live, meter, notice, table } from "./widgets.js";
-
-const EVERY_MS = 3000;
+import { live } from "./live.js";
+import { badge, button, card, empty, meter, notice, table } from "./widgets.js";
 
 /** @type {Record<string, [Tone, string]>} */
 const STATES = {
@@ -53,14 +52,14 @@ export function sourcesTab({ caller, signal }) {
           command,
           " keeps a collection in sync with a folder or a bucket.",
         ]);
-  return live({ signal, everyMs: EVERY_MS, load: () => call("GET", "/v1/sources", { signal }), draw });
+  return live({ signal, load: () => call("GET", "/v1/sources", { signal }), draw });
 }
 
 /**
  * Tells that a collection's source is behind or away, until that ends.
  * @param {CollectionView} view
  */
-export function syncNote({ collection, signal }) {
+export function syncNote({ caller, collection, signal }) {
   const ended = new AbortController();
   async function load() {
     /** @type {{ note?: string }} */
@@ -69,5 +68,5 @@ export function syncNote({ collection, signal }) {
     return note;
   }
   const draw = (note = "") => Boolean(note) && notice("warn", note);
-  return live({ signal: AbortSignal.any([signal, ended.signal]), everyMs: EVERY_MS, load, draw });
+  return live({ signal: AbortSignal.any([signal, ended.signal]), caller, load, draw });
 }

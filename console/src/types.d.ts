@@ -31,6 +31,8 @@ interface CollectionView extends View {
 
 interface Collection {
   name: string;
+  /** It tells a collection from an earlier one of its name. */
+  created?: string;
   points: number;
   embedder?: string;
   /** The dense vectors, by name. */

@@ -303,42 +303,11 @@ export function refill(element, children) {
   const active = document.activeElement;
   const focused = active && element.contains(active) && identity(active);
   fill(element, children);
-  if (!focused) return;
+  if (!focused || active === document.activeElement) return;
   const controls = /** @type {NodeListOf<HTMLElement>} */ (
     element.querySelectorAll("a, button, input, select, summary")
   );
   ([...controls].find((control) => identity(control) === focused) ?? element.closest("main"))?.focus({
     preventScroll: true,
   });
-}
-
-/**
- * Makes an element that loads its data again and again while it is in view. After a failure it keeps
- * what it had, below the reason.
- * @template T
- * @param {{ signal: AbortSignal, everyMs: number, load: () => Promise<T>, draw: (data: T) => Child }} options
- */
-export async function live({ signal, everyMs, load, draw }) {
-  const problem = h("div");
-  const content = h("div.stack");
-  let shown = "";
-  async function update() {
-    try {
-      const data = await load();
-      const text = JSON.stringify(data);
-      if (text !== shown) refill(content, draw(data));
-      shown = text;
-      fill(problem);
-    } catch (error) {
-      if (problem.textContent !== messageOf(error)) fill(problem, failure(error));
-    }
-  }
-  async function tick() {
-    if (signal.aborted) return;
-    if (!document.hidden && !document.querySelector("dialog")) await update();
-    setTimeout(tick, everyMs);
-  }
-  await update();
-  setTimeout(tick, everyMs);
-  return h("div.stack", {}, problem, content);
 }

@@ -23,6 +23,11 @@ def follow(page: Page, *names: str) -> None:
         settle(page)
 
 
+def come_back(page: Page) -> None:
+    """Returns from another window, upon which all views look at the server."""
+    page.evaluate("dispatchEvent(new Event('focus'))")
+
+
 def confirm(page: Page, verb: str) -> None:
     button(page.get_by_role("dialog"), verb).click()
 

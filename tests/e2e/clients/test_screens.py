@@ -18,6 +18,7 @@ from console_steps import (
     ask,
     button,
     choose,
+    come_back,
     confirm,
     drop,
     follow,
@@ -100,8 +101,8 @@ def visit(browser: Browser) -> Iterator[Visit]:
         page.set_default_timeout(scaled(30_000))
         page.on("pageerror", lambda error: problems.append(str(error)))
         page.on("dialog", lambda dialog: (problems.append(dialog.message), dialog.dismiss()))
-        page.on("console", lambda message: message.type == "error" and "the server responded" not in
-                message.text and problems.append(message.text))
+        page.on("console", lambda message: message.type == "error" and "Failed to load resource"
+                not in message.text and problems.append(message.text))
         page.on("request", lambda request: request.url.removeprefix("blob:").startswith(origin)
                 or problems.append(request.url))
         page.goto(f"/dashboard?{query}" + (f"#key={key}" if key else ""))
@@ -132,7 +133,7 @@ def test_a_key_signs_in_until_it_is_revoked_or_signs_out(server: Shoald, visit: 
     expect(page.locator(".who")).to_have_text("eve")
     settle(page)
     operate(server, "DELETE", f"/v1/tenants/eve/keys/{made['id']}")
-    page.get_by_role("link", name="Search").click()
+    come_back(page)
     expect(page.get_by_text("expired or been revoked")).to_be_visible()
     sign_in(KEY)
     button(page, "Sign out").click()
@@ -198,10 +199,12 @@ def test_an_answer_shows_as_it_comes_and_can_be_stopped(server: Shoald, visit: V
     page = visit(server, "collection=notes")
     settle(page)
     page.evaluate("""() => {
-        window.fetch = async (_, { signal }) => new Response(new ReadableStream({ start(stream) {
-            window.push = (text) => stream.enqueue(new TextEncoder().encode(text));
-            signal.onabort = () => stream.error(signal.reason);
-        } }));
+        const real = window.fetch;
+        window.fetch = async (target, options) => !target.includes("/ask") ? real(target, options)
+            : new Response(new ReadableStream({ start(stream) {
+                window.push = (text) => stream.enqueue(new TextEncoder().encode(text));
+                options.signal.onabort = () => stream.error(options.signal.reason);
+            } }));
     }""")
     page.get_by_label("Question").fill("When?")
     page.keyboard.press("Enter")
