@@ -19,6 +19,10 @@ def section(heading):
     return re.sub(r"\]\(.*?\)", "]", README.split(f"# {heading}\n")[1].split("\n#")[0])
 
 
+def figures(text):
+    return {re.sub(r"^\.", "0.", number) for number in NUMBER.findall(text)}
+
+
 def test_qdrants_client_finds_the_nearest_vector(tmp_path):
     (_, program), (_, printed) = FENCE.findall(section("A vector database in place of Qdrant"))
     with Shoald(tmp_path) as server:
@@ -35,6 +39,7 @@ def test_a_folder_answers_with_a_citation(tmp_path):
 
 
 def test_each_figure_stands_in_the_benchmarks():
-    measured = set(NUMBER.findall((ROOT / "docs/BENCHMARK.md").read_text()))
-    shown = set(NUMBER.findall(section("Quality") + section("Speed") + section("Limits")))
+    pages = [ROOT / "docs/BENCHMARK.md", *(ROOT / "docs/benchmarks").glob("*.md")]
+    measured = figures("".join(page.read_text() for page in pages))
+    shown = figures(section("Quality") + section("Speed") + section("Limits"))
     assert len(shown) > 30 and shown - measured == {"501"}  # 501 is a status of HTTP.
