@@ -62,8 +62,9 @@ class Handler(BaseHTTPRequestHandler):
         elif route == "PUT /api/documents":
             today = datetime.datetime.now(datetime.UTC).date()
             stored = mine.upload(body, id=query["id"], metadata={"uploaded": today},
+                                 if_version=None if "replace" in query else 0,  # 0: it is new.
                                  progress=lambda progress: self.send(progress=progress.fraction))
-            self.send(warnings=stored.warnings if stored.chunks else ["It has no text."])
+            self.send(warnings=stored.warnings)
         elif route == "DELETE /api/documents":
             self.send(removed=mine.remove(query["id"]))
         elif route == "GET /api/source":
@@ -84,12 +85,12 @@ class Handler(BaseHTTPRequestHandler):
         else:
             raise LookupError(route)
 
-    def begin(self, status: int, kind: str = "application/jsonl", session: str = "") -> None:
+    def begin(self, status: int, kind: str = "application/jsonl", cookie: str = "") -> None:
         self.send_response(status)
         self.send_header("Content-Type", kind)
         self.send_header("Cache-Control", "no-store")
-        if session:
-            self.send_header("Set-Cookie", f"session={session}; Path=/; HttpOnly; SameSite=Strict")
+        if cookie:
+            self.send_header("Set-Cookie", f"{cookie}; Path=/; HttpOnly; SameSite=Strict")
         self.end_headers()
 
     def refuse(self, status: int, why: str) -> None:
@@ -108,18 +109,23 @@ class Handler(BaseHTTPRequestHandler):
             self.wfile.write(PAGE)
         elif route == "POST /api/session":
             try:
-                self.begin(200, session=sign_in(**json.loads(body)))
+                self.begin(200, cookie=f"session={sign_in(**json.loads(body))}")
             except (ValueError, TypeError, sqlite3.IntegrityError) as error:
                 self.refuse(403, str(error))
         elif not cookie or cookie[1] not in sessions:
             self.refuse(401, "Please sign in.")
+        elif self.headers.get("Shown-User") not in (None, sessions[cookie[1]]):
+            # All tabs share the cookie, so each says whom it shows.
+            self.refuse(401, "Somebody else has signed in here. Please sign in again.")
         elif route == "DELETE /api/session":
             del sessions[cookie[1]]
-            self.begin(200)
+            self.begin(200, cookie="session=; Max-Age=0")
         else:
             self.begin(200)
             try:
                 self.serve(sessions[cookie[1]], route, dict(parse_qsl(url.query)), body)
+            except shoal.VersionMismatch:
+                self.send(taken=True)
             except shoal.RateLimited as error:
                 self.send(error=f"Please try again in {error.retry_after or 60} seconds.")
             except (shoal.InvalidRequest, shoal.NotFound, shoal.Canceled) as error:
