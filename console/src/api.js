@@ -2,18 +2,20 @@
 import { params } from "./route.js";
 
 const KEY = "shoal.key";
+/** So much of a file may have gone before the browser says so. */
+const UNDER_WAY_BYTES = 4 << 20;
 
 /** A refusal of the server, or with the status 0 the lack of an answer. */
 export class ApiError extends Error {
   /**
    * @param {number} status
    * @param {string} message
-   * @param {boolean} lacksShard
+   * @param {string} [cause] the server's word that tells errors of one status apart
    */
-  constructor(status, message, lacksShard = false) {
-    super(message);
+  constructor(status, message, cause) {
+    super(message, { cause });
     this.status = status;
-    this.lacksShard = lacksShard;
+    this.lacksShard = cause === "shard_missing";
   }
 }
 
@@ -102,17 +104,17 @@ export function parseJson(text) {
  * @param {string | null} type of the body. The page of a proxy is not shown as a reason.
  */
 function refusal(status, body, type) {
-  let lacksShard = false;
+  let cause;
   let detail = (!type?.includes("html") && body) || `The server answered with the status ${status}.`;
   try {
     const reply = JSON.parse(body);
     detail = reply.status?.error ?? reply.error?.message ?? body;
-    lacksShard = reply.status?.cause === "shard_missing";
+    cause = reply.status?.cause;
   } catch {
     // The reason has come as plain text.
   }
   if (status === 401) keyEvents.dispatchEvent(new CustomEvent("refused", { detail }));
-  return new ApiError(status, detail, lacksShard);
+  return new ApiError(status, detail, cause);
 }
 
 /** Whether the address lets searches go on without shards that do not answer. */
@@ -243,16 +245,23 @@ export async function* events(response) {
  * @param {string} target
  * @param {File} file
  * @param {(share: number) => void} onProgress
+ * @param {AbortSignal} signal It is ignored if the server may have the whole file, so that the outcome is known.
  * @returns {Promise<T>}
  */
-export async function putFile(target, file, onProgress) {
+export async function putFile(target, file, onProgress, signal) {
   const header = await freshKeyHeader();
+  signal.throwIfAborted();
   return new Promise((resolve, reject) => {
     const transfer = new XMLHttpRequest();
     transfer.open("PUT", target);
     for (const [name, value] of Object.entries(header)) transfer.setRequestHeader(name, value);
-    transfer.upload.onprogress = (event) => onProgress(event.loaded / event.total);
-    transfer.upload.onload = () => onProgress(1);
+    let sent = 0;
+    transfer.upload.onprogress = transfer.upload.onload = ({ loaded, total }) => {
+      sent = total > 0 ? loaded / total : 1;
+      onProgress(sent);
+    };
+    signal.addEventListener("abort", () => file.size * (1 - sent) > UNDER_WAY_BYTES && transfer.abort());
+    transfer.onabort = () => reject(signal.reason);
     transfer.onerror = () =>
       reject(new ApiError(0, "The file could not be sent: it cannot be opened, or the connection broke."));
     transfer.onload = () => {

@@ -292,6 +292,8 @@ export async function askScreen(view) {
   const thread = threadView(turns, split.open);
   fill(content, heading("Ask", list, reset), note, h("div.scroller", {}, greeting, thread.element), form);
   conversation.onChange = () => {
+    if (view.signal.aborted) return;
+    if (conversation.isDeleted) return go(link({ chat: "new" }));
     thread.draw();
     greeting.hidden = turns.length > 0;
     reset.hidden = !greeting.hidden;

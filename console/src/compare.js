@@ -3,9 +3,12 @@ import { call, path } from "./api.js";
 import { noDocuments } from "./collections.js";
 import { fill, h, icon } from "./dom.js";
 import { duration, percent, place, plain } from "./format.js";
+import { scopeButton, scopeFilter } from "./names.js";
 import { citationOf, queryPoints } from "./points.js";
-import { remember } from "./route.js";
-import { badge, card, empty, later } from "./widgets.js";
+import { amended, go, remember } from "./route.js";
+import { lostSources } from "./scope.js";
+import { drafted, draftOf, retype } from "./storage.js";
+import { badge, card, empty, later, notice } from "./widgets.js";
 
 const LIMIT = 8;
 /** A passage is shown from so many characters before its first word of the search. */
@@ -38,11 +41,19 @@ async function reranked({ collection, filter, signal }, text) {
   return passages.map((passage) => ({ ...passage, figure: percent(passage.relevance ?? 0) }));
 }
 
+/**
+ * Returns the longer words of a search, or else all.
+ * @param {string} search
+ */
+export function keywords(search) {
+  const all = search.match(/[\p{L}\p{N}]+/gu) ?? [];
+  const long = all.filter((word) => word.length > 3);
+  return long.length > 0 ? long : all;
+}
+
 /** @param {string} search */
 export function wordsOf(search) {
-  const all = search.match(/[\p{L}\p{N}]+/gu) ?? ["(?!)"];
-  const long = all.filter((word) => word.length > 3);
-  return new RegExp(`(?<![\\p{L}\\p{N}])((?:${(long.length > 0 ? long : all).join("|")})\\p{L}{0,3})`, "iu");
+  return new RegExp(`(?<![\\p{L}\\p{N}])((?:${keywords(search).join("|") || "(?!)"})\\p{L}{0,3})`, "iu");
 }
 
 /**
@@ -124,29 +135,38 @@ function columns(view, text, open) {
  */
 export function compareTab(view, open) {
   const hint = "See what its words find, what its meaning finds, and what the reranker makes of both.";
-  return searchForm(view, hint, (text) => columns(view, text, open));
+  return searchForm(view, hint, (scoped, text) => columns(scoped, text, open));
 }
 
 /**
+ * The box keeps its text through tabs, sources, filters and collections. Only an address with another query
+ * than the last, such as a bookmark, replaces the text.
  * @param {SearchView} view
  * @param {string} hint
- * @param {(text: string) => Child} resultsOf
- * @param {Child} [control]
+ * @param {(scoped: SearchView, text: string) => Child} resultsOf its view's filter includes the chosen sources
  */
-export function searchForm(view, hint, resultsOf, control) {
-  if (view.collection.points === 0 || !view.collection.embedder) return noDocuments(view);
+export function searchForm(view, hint, resultsOf) {
+  const { collection, params, signal } = view;
+  if (collection.points === 0 || !collection.embedder) return noDocuments(view);
+  const scope = params.get("in")?.split("\n") ?? [];
+  const must = [view.filter, scopeFilter(scope)].filter(Boolean);
+  const scoped = { ...view, filter: must.length > 0 ? /** @type {Filter} */ ({ must }) : undefined };
   const results = h("div");
-  const input = h("input", {
-    type: "search",
-    value: view.params.get("q") ?? "",
-    placeholder: "Words or a question",
-    "aria-label": "Search for",
-    "data-first": true,
-  });
+  const attributes = { placeholder: "Words or a question", "aria-label": "Search for", "data-first": true };
+  const input = drafted(h("input", { type: "search", ...attributes }), "search");
+  const searched = draftOf("searched");
+  const asked = params.get("q");
+  if (asked && asked !== searched.get()) retype(input, asked);
+  /** @param {string} text */
+  async function find(text) {
+    const lost = await lostSources(collection.name, scope, signal);
+    return lost ? notice("warn", lost) : resultsOf(scoped, text);
+  }
   function search() {
     const text = input.value.trim();
     remember({ q: text });
-    fill(results, text ? resultsOf(text) : empty("search", "Try a search", hint));
+    searched.set(text || null);
+    fill(results, text ? later(find(text), "Searching") : empty("search", "Try a search", hint));
   }
   /** @param {SubmitEvent} event */
   function onsubmit(event) {
@@ -159,7 +179,7 @@ export function searchForm(view, hint, resultsOf, control) {
     { onsubmit },
     input,
     h("button.button.primary", {}, icon("search"), "Search"),
-    control,
+    scopeButton(view, scope, (chosen) => go(amended({ in: chosen.join("\n") }))),
   );
   return h("div.stack", {}, form, results);
 }

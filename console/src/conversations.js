@@ -1,8 +1,11 @@
 // Keeps conversations in the browser's local storage, one item each, by person or tenant and by collection.
 import { h } from "./dom.js";
 import { date } from "./format.js";
-import { go, link, params, remember } from "./route.js";
-import { dialog, iconButton, refill, toast } from "./widgets.js";
+import { link, params, remember } from "./route.js";
+import { keysOf, ownKey, randomId, store } from "./storage.js";
+import { dialog, iconButton, refill } from "./widgets.js";
+
+const KIND = "shoal.conversation";
 
 /**
  * The conversations that this page has opened, by their keys. An answer goes on while another screen is shown.
@@ -13,18 +16,11 @@ const opened = new Map();
 const lastOpened = new Map();
 const changes = new EventTarget();
 
-/**
- * A tenant's key is named "tenant/id", and the id changes with the key.
- * @param {Caller} caller
- * @param {string} collection
- */
-function prefixOf({ name, subject }, collection) {
-  const owner = name.includes(":") ? name : name.split("/")[0];
-  return `shoal.conversation${JSON.stringify([owner, subject, collection])}`;
-}
+/** @param {string} collection */
+const prefixOf = (collection) => ownKey(KIND, collection);
 
-/** @param {string} prefix */
-const keysOf = (prefix) => Object.keys(localStorage).filter((key) => key.startsWith(prefix));
+/** Counts those of every person and collection. */
+export const countConversations = () => keysOf(localStorage, KIND).length;
 
 /**
  * @param {string} key
@@ -32,30 +28,58 @@ const keysOf = (prefix) => Object.keys(localStorage).filter((key) => key.startsW
  */
 const load = (key) => JSON.parse(localStorage.getItem(key) ?? "null");
 
+/** @param {string} key */
+function forget(key) {
+  const conversation = opened.get(key);
+  opened.delete(key);
+  localStorage.removeItem(key);
+  if (conversation) {
+    conversation.isDeleted = true;
+    conversation.running?.abort();
+    conversation.onChange();
+  }
+  changes.dispatchEvent(new Event("change"));
+}
+
 /**
- * Takes in the turns that another tab has added.
+ * Takes in what another tab has done: its questions, its answers, or the deletion.
  * @param {Conversation} conversation
  */
-function merge({ key, turns }) {
-  turns.push(...(load(key)?.turns ?? []).filter(({ at }) => !turns.some((turn) => turn.at === at)));
+function merge(conversation) {
+  const { key, turns, isStored } = conversation;
+  const kept = load(key);
+  if (isStored && !kept) forget(key);
+  for (const other of kept?.turns ?? []) {
+    const own = turns.find(({ at }) => at === other.at);
+    if (!own) turns.push(other);
+    else if (other.answer && !own.answer) Object.assign(own, other);
+  }
   turns.sort((a, b) => a.at - b.at);
 }
+
+addEventListener("storage", ({ key }) => {
+  const conversation = opened.get(key ?? "");
+  if (!conversation) return;
+  merge(conversation);
+  conversation.onChange();
+});
 
 /**
  * Returns the conversation that the address names, or else the last one of this page, or a new one.
  * @param {CollectionView} view
  */
-export function openConversation({ caller, collection, params }) {
-  const prefix = prefixOf(caller, collection.name);
+export function openConversation({ collection, params }) {
+  const prefix = prefixOf(collection.name);
   const last = opened.get(prefix + lastOpened.get(prefix));
   const asked = params.get("chat") ?? last?.id ?? "new";
-  const id = asked === "new" ? crypto.getRandomValues(new BigUint64Array(1))[0].toString(36) : asked;
+  const id = asked === "new" ? randomId() : asked;
   const key = prefix + id;
   const choices = { effort: "auto", model: "", ...last?.choices, scope: [] };
   const kept = asked === "new" ? { choices, turns: [] } : load(key);
-  const conversation = opened.get(key) ?? (kept && { ...kept, id, key, running: null, onChange() {} });
-  if (!conversation) return null;
-  merge(conversation);
+  const state = { id, key, isStored: asked !== "new", isDeleted: false, running: null, onChange() {} };
+  const conversation = opened.get(key) ?? (kept && { ...kept, ...state });
+  if (conversation) merge(conversation);
+  if (!conversation || conversation.isDeleted) return null;
   opened.set(key, conversation);
   lastOpened.set(prefix, id);
   if (conversation.turns.length > 0) remember({ chat: id });
@@ -64,34 +88,27 @@ export function openConversation({ caller, collection, params }) {
 }
 
 /**
- * The steps and the uncited passages are not kept, since they are large and have text of other documents.
+ * A question is kept before it has an answer. The steps and the uncited passages are not kept, since they are
+ * large and have text of other documents. Nor is what holds only for now: a citation's state or problem.
  * @param {Conversation} conversation
  */
 export function keep(conversation) {
-  if (!opened.has(conversation.key)) return;
   merge(conversation);
-  const turns = conversation.turns
-    .filter(({ answer }) => answer)
-    .map(({ at, question, answer, citations }) => ({ at, question, answer, citations }));
-  try {
-    localStorage.setItem(conversation.key, JSON.stringify({ choices: conversation.choices, turns }));
-  } catch {
-    toast("bad", "The browser's storage is full, so this answer is not kept. Delete some conversations.");
-  }
-  changes.dispatchEvent(new Event("change"));
-}
-
-/** @param {string} key */
-function forget(key) {
-  opened.get(key)?.running?.abort();
-  opened.delete(key);
-  localStorage.removeItem(key);
+  if (conversation.isDeleted) return;
+  const turns = conversation.turns.map(({ at, question, answer, citations }) => ({
+    at,
+    question,
+    answer,
+    citations: citations.map(({ state: _state, problem: _problem, ...lasting }) => lasting),
+  }));
+  const text = JSON.stringify({ choices: conversation.choices, turns });
+  if (store(localStorage, conversation.key, text)) conversation.isStored = true;
   changes.dispatchEvent(new Event("change"));
 }
 
 /** @param {CollectionView} view */
-export function forgetConversations({ caller, collection }) {
-  keysOf(prefixOf(caller, collection.name)).forEach(forget);
+export function forgetConversations({ collection }) {
+  keysOf(localStorage, prefixOf(collection.name)).forEach(forget);
 }
 
 /**
@@ -99,17 +116,14 @@ export function forgetConversations({ caller, collection }) {
  * @param {View} view
  * @param {string} collection
  */
-export function conversationList({ caller, signal }, collection) {
-  const prefix = prefixOf(caller, collection);
+export function conversationList({ signal }, collection) {
+  const prefix = prefixOf(collection);
   const element = h("nav.conversations", { "aria-label": "Conversations" });
   /** @param {{ key: string, turns: Turn[] }} conversation */
   function entry({ key, turns: [{ question, at }] }) {
     const chat = key.slice(prefix.length);
     const isShown = chat === params().get("chat");
-    function action() {
-      forget(key);
-      if (isShown) go(link({ chat: "new" }));
-    }
+    const action = () => forget(key);
     const remove = () =>
       dialog(
         { title: "Delete this conversation?", verb: "Delete", danger: true, action },
@@ -125,7 +139,7 @@ export function conversationList({ caller, signal }, collection) {
     return h("div", {}, anchor, iconButton("trash", `Delete “${question}”`, remove));
   }
   function draw() {
-    const all = keysOf(prefix).map((key) => ({ key, turns: load(key)?.turns ?? [] }));
+    const all = keysOf(localStorage, prefix).map((key) => ({ key, turns: load(key)?.turns ?? [] }));
     all.sort((a, b) => (b.turns.at(-1)?.at ?? 0) - (a.turns.at(-1)?.at ?? 0));
     refill(
       element,

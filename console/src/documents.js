@@ -24,7 +24,7 @@ import {
 } from "./widgets.js";
 
 /**
- * @param {string} collection
+ * @param {Collection} collection
  * @param {HTMLElement} area files can be dropped anywhere on it
  */
 function dropZone(collection, area) {
@@ -37,7 +37,7 @@ function dropZone(collection, area) {
    */
   function picker(label, attributes) {
     const onchange = () => {
-      add(pickedFiles(collection, input.files));
+      add(pickedFiles(collection.name, input.files));
       input.value = "";
     };
     const input = h("input", { type: "file", hidden: true, onchange, ...attributes });
@@ -68,7 +68,7 @@ function dropZone(collection, area) {
   area.addEventListener("drop", (event) => {
     event.preventDefault();
     zone.classList.remove("over");
-    add(droppedFiles(collection, event.dataTransfer));
+    add(droppedFiles(collection.name, event.dataTransfer));
   });
   return [zone, uploads.element];
 }
@@ -182,9 +182,9 @@ export async function documentsScreen(view) {
     await syncNote(view),
     isOfVectors
       ? noDocuments(view)
-      : [may(caller, collection.name, "write") && dropZone(collection.name, content), list.elements],
+      : [may(caller, collection.name, "write") && dropZone(collection, content), list.elements],
   );
-  uploadsOf(collection.name).events.addEventListener("stored", list.reload, { signal });
+  uploadsOf(collection).events.addEventListener("stored", list.reload, { signal });
   const wanted = view.params.get("document");
   if (wanted) split.open({ document: wanted, tenant: view.params.get("tenant") ?? undefined });
   return split.element;

@@ -13,12 +13,14 @@ import { conversationList } from "./conversations.js";
 import { documentsScreen } from "./documents.js";
 import { fill, h, icon } from "./dom.js";
 import { connectionNotice, watch } from "./live.js";
-import { currentSession, endSession, finishSignIn, forgetSession } from "./oidc.js";
+import { currentSession, finishSignIn, forgetSession } from "./oidc.js";
 import { operateScreen } from "./operate.js";
 import { requestsScreen } from "./requests.js";
 import { followLink, go, link, params, refresh, remember } from "./route.js";
 import { searchScreen } from "./search.js";
 import { signInScreen } from "./sign_in.js";
+import { leaveTab, signOut } from "./sign_out.js";
+import { hasMissedSignOut, keepFor, shareSignIn, signedOut } from "./storage.js";
 import {
   button,
   empty,
@@ -56,15 +58,6 @@ function switchTheme() {
 }
 
 // --- who is signed in ---
-
-/** The page is loaded again, so that nothing of one key's data is left for the next. */
-async function signOut() {
-  storeKey("");
-  const atIssuer = await endSession();
-  history.replaceState(null, "", "/dashboard");
-  if (atIssuer) location.replace(atIssuer);
-  else location.reload();
-}
 
 /** @param {string} [reason] */
 function showSignIn(reason) {
@@ -209,6 +202,7 @@ async function onAddress() {
   let content;
   try {
     const caller = /** @type {Caller} */ (await call("GET", "/v1/caller", { signal }));
+    keepFor(caller);
     content = await loadScreen(screen, { caller, params: params(), signal });
   } catch (error) {
     if (error instanceof ApiError && error.status === 401) return;
@@ -240,10 +234,22 @@ function takeKeyFromAddress() {
   if (main.isConnected || document.querySelector(".sign-in")) location.reload();
 }
 
+async function start() {
+  if (hasMissedSignOut()) {
+    await leaveTab();
+    return location.reload();
+  }
+  takeKeyFromAddress();
+  fill(document.body, h("div.shell", {}, sidebar, h("div.stage", {}, connectionNotice(), main)), toastArea());
+  await finishSignIn();
+  if (storedKey()) shareSignIn();
+  return onAddress();
+}
+
 applyTheme();
-takeKeyFromAddress();
 addEventListener("hashchange", takeKeyFromAddress);
-addEventListener("popstate", onAddress);
+addEventListener("popstate", onAddress, { signal: signedOut });
+signedOut.addEventListener("abort", () => visit.abort());
 addEventListener("click", followLink);
 // A page that the browser restores from its cache may be that of a person who has signed out since.
 addEventListener("pageshow", (event) => event.persisted && location.reload());
@@ -260,5 +266,4 @@ coverageEvents.addEventListener("partial", () =>
 coverageEvents.addEventListener("pending", (event) => {
   if (event instanceof CustomEvent) toast("warn", event.detail);
 });
-fill(document.body, h("div.shell", {}, sidebar, h("div.stage", {}, connectionNotice(), main)), toastArea());
-finishSignIn().then(onAddress, (error) => showSignIn(messageOf(error)));
+start().catch((error) => showSignIn(messageOf(error)));

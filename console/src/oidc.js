@@ -1,6 +1,6 @@
 // Signs in at the OpenID Connect issuer, by an authorization code with PKCE (RFC 7636). The server
 // exchanges the code for the console's key, which is renewed before a request when its time is nearly over.
-import { keepKeyFresh, storedKey, storeKey } from "./api.js";
+import { keepKeyFresh, received, request, storedKey, storeKey } from "./api.js";
 
 const ATTEMPT = "shoal.oidc.attempt";
 const SESSION = "shoal.oidc.session";
@@ -9,9 +9,9 @@ const REDIRECT = `${location.origin}/dashboard`;
 
 /** @returns {Promise<OidcClient | undefined>} nothing if the server offers no single sign-on */
 export async function findClient() {
-  const response = await fetch("/.well-known/oauth-protected-resource", { cache: "no-store" });
+  const response = await request("/.well-known/oauth-protected-resource");
   if (!response.ok) return undefined;
-  const { shoal_console, authorization_servers, scopes_supported } = await response.json();
+  const { shoal_console, authorization_servers, scopes_supported } = await received(response.json());
   return (
     shoal_console && { ...shoal_console, issuer: authorization_servers[0], scope: scopes_supported.join(" ") }
   );
@@ -43,8 +43,8 @@ function withQuery(endpoint, values) {
  */
 async function post(action, values) {
   const body = JSON.stringify({ ...values, redirect_uri: REDIRECT });
-  const request = { method: "POST", body, signal: AbortSignal.timeout(TIMEOUT_MS) };
-  const response = await fetch(`/.well-known/shoal/${action}`, request);
+  const options = { method: "POST", body, signal: AbortSignal.timeout(TIMEOUT_MS) };
+  const response = await request(`/.well-known/shoal/${action}`, options);
   const reply = await response.json().catch(() => ({}));
   if (!response.ok) throw new Error(`The ${action} failed: ${reply.status?.error ?? response.status}`);
   return reply.result;

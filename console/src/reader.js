@@ -4,10 +4,13 @@ import { call, path, send, tenantQuery } from "./api.js";
 import { blocksView, overlaps, readBlocks } from "./blocks.js";
 import { fill, h } from "./dom.js";
 import { bytes, count, date, readersOf } from "./format.js";
+import { closeOnBack } from "./route.js";
 import { button, download, failure, iconButton, later, notice, waiting } from "./widgets.js";
 
 /** A large document is shown in parts of so many bytes. */
 const PART_BYTES = 48 << 10;
+/** At this width screens.css lays the panel over the screen. */
+const NARROW = matchMedia("(max-width: 64rem)");
 
 /** @param {Element} element */
 function showMark(element) {
@@ -162,8 +165,8 @@ async function documentView(asked, tools) {
 }
 
 /**
- * Puts a panel beside a screen's content, or over it on a narrow screen. Escape closes the panel, and the
- * focus goes back to where it was.
+ * Puts a panel beside a screen's content, or over it on a narrow screen, where Back closes it. Escape closes
+ * the panel too, and the focus goes back to where it was.
  * @param {CollectionView} view
  * @param {HTMLElement} content
  * @param {() => void} [onClose]
@@ -173,8 +176,9 @@ export function splitWithReader({ collection, signal }, content, onClose) {
   let opened = new AbortController();
   /** @type {Element | null} */
   let opener = null;
-  function close() {
-    if (panel.hidden) return;
+  let leave = hide;
+  const close = () => panel.hidden || leave();
+  function hide() {
     opened.abort();
     panel.hidden = true;
     fill(panel);
@@ -191,6 +195,7 @@ export function splitWithReader({ collection, signal }, content, onClose) {
       citation,
       signal: AbortSignal.any([signal, opened.signal]),
     };
+    leave = NARROW.matches ? closeOnBack(hide, reading.signal) : hide;
     const tools = h("div.row");
     fill(
       panel,

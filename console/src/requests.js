@@ -1,9 +1,10 @@
 // The screen API: tries any request of /openapi.json with the user's key.
-import { call, freshKeyHeader, parseJson, pieces, storedKey } from "./api.js";
+import { call, freshKeyHeader, parseJson, pieces, received, request, storedKey } from "./api.js";
 import { fill, h } from "./dom.js";
 import { bytes, duration, json } from "./format.js";
 import { endpoints, example, resolve, typeOf } from "./openapi.js";
 import { params, remember } from "./route.js";
+import { drafted, draftOf } from "./storage.js";
 import {
   badge,
   button,
@@ -22,6 +23,12 @@ import {
 
 /** JSON that is longer than this is shown as it came, without colours. */
 const PRETTY_MAX = 300_000;
+
+/**
+ * The field for each operation's file. A file cannot be stored as a draft, so its field is used again.
+ * @type {Map<string, HTMLInputElement>}
+ */
+const fileFields = new Map();
 
 /** @param {string} method */
 function methodBadge(method) {
@@ -71,7 +78,7 @@ async function responseView(response, began) {
     return card("Response", status, text, later(read(), "Streaming"));
   }
   if (!/^text\/|json/.test(type)) {
-    const file = await response.blob();
+    const file = await received(response.blob());
     const name = decodeURIComponent(new URL(response.url).pathname.split("/").at(-1) ?? "");
     return card(
       "Response",
@@ -83,7 +90,7 @@ async function responseView(response, began) {
       ),
     );
   }
-  const text = await response.text();
+  const text = await received(response.text());
   const isPretty = type.includes("json") && text.length > 0 && text.length < PRETTY_MAX;
   return card(
     "Response",
@@ -113,11 +120,12 @@ function fieldsView(api, schema) {
  * @param {Endpoint} endpoint
  * @returns {{ view: Child, value: () => Payload }}
  */
-function bodyEditor(api, { requestBody }) {
+function bodyEditor(api, { operationId, requestBody }) {
   if (!requestBody) return { view: null, value: () => undefined };
   const { content } = requestBody;
   if (!content["application/json"]) {
-    const file = h("input", { type: "file", required: true });
+    const file = fileFields.get(operationId) ?? h("input", { type: "file", required: true });
+    fileFields.set(operationId, file);
     const [part] = Object.keys(resolve(api, content["multipart/form-data"]?.schema ?? {}).properties ?? {});
     function value() {
       const chosen = file.files?.[0];
@@ -134,6 +142,8 @@ function bodyEditor(api, { requestBody }) {
     { rows: 7, spellcheck: "false", autocapitalize: "none" },
     json(given ?? example(api, schema)),
   );
+  drafted(text, "request", operationId);
+  text.placeholder = text.defaultValue;
   return { view: [field("Body", text), fieldsView(api, schema)], value: () => text.value };
 }
 
@@ -143,7 +153,7 @@ function bodyEditor(api, { requestBody }) {
  * @param {View} view
  */
 function requestForm(api, endpoint, { signal }) {
-  const { method, path, summary, description, parameters = [] } = endpoint;
+  const { method, path, operationId, summary, description, parameters = [] } = endpoint;
   const collection = params().get("collection") ?? "";
   const inputs = parameters
     .filter((parameter) => parameter.in === "path" || parameter.in === "query")
@@ -155,10 +165,10 @@ function requestForm(api, endpoint, { signal }) {
         autocapitalize: "none",
       };
       const placeholder = typeOf(api, parameter.schema ?? {});
-      return {
-        ...parameter,
-        input: h("input", { ...attributes, placeholder, value: isCollection && collection }),
-      };
+      const input = h("input", { ...attributes, placeholder, value: isCollection && collection });
+      // The field of the collection follows the sidebar's choice.
+      const names = [operationId, parameter.in, parameter.name, isCollection ? collection : ""];
+      return { ...parameter, input: drafted(input, "request", ...names) };
     });
   const body = bodyEditor(api, endpoint);
   const result = h("div", { "aria-live": "polite" });
@@ -178,13 +188,19 @@ function requestForm(api, endpoint, { signal }) {
       ...(await freshKeyHeader()),
       ...(typeof content === "string" && { "Content-Type": "application/json" }),
     };
-    return responseView(await fetch(target(), { method, headers, body: content, signal }), began);
+    return responseView(await request(target(), { method, headers, body: content, signal }), began);
+  }
+  function confirm() {
+    return dialog(
+      { title: "Send this request?", verb: "Send", danger: true, action() {} },
+      h("code", {}, `${method} ${target()}`),
+      h("p", {}, summary, " What it deletes or replaces cannot be brought back from here."),
+    );
   }
   /** @param {SubmitEvent} event */
   async function onsubmit(event) {
     event.preventDefault();
-    const warning = { title: "Send this request?", verb: "Delete", danger: true, action() {} };
-    if (method === "DELETE" && !(await dialog(warning, h("code", {}, `DELETE ${target()}`)))) return;
+    if (endpoint["x-destructive"] && !(await confirm())) return;
     const response = send();
     fill(result, later(response, "Waiting for the response"));
     await Promise.allSettled([response]);
@@ -222,7 +238,10 @@ export async function requestsScreen(view) {
   const api = await call("GET", "/openapi.json", { signal: view.signal });
   const all = endpoints(api).filter(({ deprecated }) => !deprecated); // Those answer only 501.
   const named = (/** @type {string | null} */ name) => all.find(({ operationId }) => operationId === name);
-  let current = named(view.params.get("operation")) ?? named("list_collections") ?? all[0];
+  const last = draftOf("operation");
+  let current = named(view.params.get("operation") ?? last.get()) ?? named("list_collections") ?? all[0];
+  // The sidebar's links do not name the operation.
+  if (view.params.has("operation")) last.set(current.operationId);
   const list = h("nav.endpoints", { "aria-label": "Requests" });
   const detail = h("div.stack", {}, requestForm(api, current, view));
   const search = h("input", {
@@ -231,11 +250,13 @@ export async function requestsScreen(view) {
     "aria-label": "Find a request",
     oninput: drawList,
   });
+  drafted(search, "operations");
 
   /** @param {Endpoint} endpoint */
   function choose(endpoint) {
     current = endpoint;
     remember({ operation: endpoint.operationId });
+    last.set(endpoint.operationId);
     drawList();
     fill(detail, requestForm(api, endpoint, view));
     detail.querySelector("form")?.focus();

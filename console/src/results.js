@@ -1,17 +1,31 @@
 // The plain list of what a search finds. Each passage shows its rows, items or lines that have the words.
 import { call, path } from "./api.js";
 import { blocksView, pruned, readBlocks } from "./blocks.js";
-import { excerpt, highlighted, searchForm, wordsOf } from "./compare.js";
+import { excerpt, highlighted, keywords, searchForm, wordsOf } from "./compare.js";
 import { h } from "./dom.js";
 import { place } from "./format.js";
-import { scopeButton, scopeFilter } from "./names.js";
-import { amended, go } from "./route.js";
-import { button, empty, later } from "./widgets.js";
+import { button, empty, later, notice } from "./widgets.js";
 
 const LIMIT = 50;
 const SHOWN = 10;
 const BLOCKS_SHOWN = 3;
 const LINES_SHOWN = 5;
+/** Below this relevance of its best hit, the server too takes a search for a miss. */
+const MISS_RELEVANCE = 0.25;
+const MISS = "Nothing matches well. These passages are only the nearest.";
+
+/**
+ * The relevance says whether a passage answers, so it may be low for one that has just the words sought.
+ * @param {Citation[]} passages
+ * @param {string} search
+ */
+function isMiss(passages, search) {
+  const words = keywords(search).map(wordsOf);
+  return !passages.some(
+    ({ relevance = 0, text = "" }) =>
+      relevance >= MISS_RELEVANCE || (words.length > 0 && words.every((word) => word.test(text))),
+  );
+}
 
 /**
  * @param {Reading} reading
@@ -43,16 +57,18 @@ async function preview(reading, search) {
  * @param {(citation: Citation) => void} open
  */
 export function resultsTab(view, open) {
-  const { signal, params } = view;
+  const { signal } = view;
   const collection = view.collection.name;
-  const scope = params.get("in")?.split("\n") ?? [];
-  const must = [view.filter, scopeFilter(scope)].filter(Boolean);
-  /** @param {string} text */
-  async function search(text) {
-    const body = { text, filter: must.length > 0 ? { must } : undefined, limit: LIMIT };
+  /**
+   * @param {SearchView} scoped
+   * @param {string} text
+   */
+  async function search({ filter }, text) {
+    const body = { text, filter, limit: LIMIT };
     /** @type {{ passages: Citation[] }} */
     const { passages } = await call("POST", path`/v1/collections/${collection}/search`, { body, signal });
     if (passages.length === 0) return empty("search", "Nothing was found", "Try other words or sources.");
+    const miss = isMiss(passages, text) && notice("warn", MISS);
     const list = h("ol.results");
     const more = button("Show more", showMore);
     function showMore() {
@@ -64,9 +80,8 @@ export function resultsTab(view, open) {
       more.hidden = passages.length === 0;
     }
     showMore();
-    return [list, more];
+    return [miss, list, more];
   }
-  const sources = scopeButton(view, scope, (chosen) => go(amended({ in: chosen.join("\n") })));
   const hint = "Find passages by their words and by their meaning.";
-  return searchForm(view, hint, (text) => later(search(text), "Searching"), sources);
+  return searchForm(view, hint, (scoped, text) => later(search(scoped, text), "Searching"));
 }

@@ -34,7 +34,7 @@ export function amended(changes) {
  * @param {Params} changes
  */
 export function remember(changes) {
-  history.replaceState(null, "", amended(changes));
+  history.replaceState(history.state, "", amended(changes));
 }
 
 /** Draws the present screen anew. */
@@ -44,9 +44,36 @@ export function refresh() {
 
 /** @param {string} target */
 export function go(target) {
-  if (target !== location.pathname + location.search) history.pushState(null, "", target);
+  if (history.state?.covers) history.replaceState(null, "", target);
+  else if (target !== location.pathname + location.search) history.pushState(null, "", target);
   refresh();
 }
+
+/** @type {{ under: string, close: () => void, signal: AbortSignal } | undefined} */
+let cover;
+
+/**
+ * Gives a panel that covers the screen an entry in the history, so that Back closes the panel and no more.
+ * @param {() => void} close
+ * @param {AbortSignal} signal is aborted when the panel is gone
+ * @returns {() => void} a function that closes the panel and takes its entry away
+ */
+export function closeOnBack(close, signal) {
+  if (!history.state?.covers) history.pushState({ covers: location.href }, "");
+  cover = { under: history.state.covers, close, signal };
+  let hasLeft = false;
+  return () => {
+    if (!hasLeft) history.back();
+    hasLeft = true;
+  };
+}
+
+// This listener precedes the shell's, which would draw the screen anew.
+addEventListener("popstate", (event) => {
+  if (!event.isTrusted || !cover || cover.signal.aborted || location.href !== cover.under) return;
+  event.stopImmediatePropagation();
+  cover.close();
+});
 
 /**
  * Follows a link to another screen without loading the page again.

@@ -31,10 +31,14 @@ export function searchScreen(view) {
     count(collection.points, "point"),
     collection.embedder && ` · ${collection.embedder}`,
   );
+  // The links have no query, which would be that of this moment. The next tab takes it from the draft.
   fill(
     content,
     heading("Search", !isPlain && size),
-    !isPlain && [tabs("Views", TABS, tab, (name) => amended({ tab: name, near: "" })), filterBar(filtered)],
+    !isPlain && [
+      tabs("Views", TABS, tab, (name) => amended({ tab: name, near: "", q: "" })),
+      filterBar(filtered),
+    ],
     { results: resultsTab, compare: compareTab, points: pointsTab, map: mapTab }[tab](filtered, split.open),
   );
   return split.element;

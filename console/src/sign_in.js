@@ -1,5 +1,5 @@
 // Asks for a key, and offers single sign-on if the server has it.
-import { keyHeader, storeKey } from "./api.js";
+import { keyHeader, received, request, storeKey } from "./api.js";
 import { fill, h } from "./dom.js";
 import { beginSignIn, findClient } from "./oidc.js";
 import { button, failure, field, notice } from "./widgets.js";
@@ -13,9 +13,9 @@ export function signInScreen(reason) {
   async function onsubmit(event) {
     event.preventDefault();
     try {
-      const response = await fetch("/v1/caller", { headers: keyHeader(key.value.trim()) });
+      const response = await request("/v1/caller", { headers: keyHeader(key.value.trim()) });
       if (response.status === 401) throw new Error("The server does not know this key.");
-      if (!response.ok) throw new Error((await response.json()).status.error);
+      if (!response.ok) throw new Error((await received(response.json())).status.error);
       storeKey(key.value.trim());
       location.reload();
     } catch (error) {
@@ -50,7 +50,7 @@ export function signInScreen(reason) {
       h(
         "small",
         {},
-        "Use the operator's key, a tenant's key or a JWT. The browser keeps it until you close this tab.",
+        "Use the operator's key, a tenant's key or a JWT. The browser keeps it until you sign out or close this tab.",
       ),
     ),
   );

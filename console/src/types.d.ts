@@ -146,8 +146,12 @@ interface Citation extends Passage {
   excerpt?: Block[];
   rows?: number;
   truncated?: boolean;
+  /** These two are not kept. */
+  state?: Standing;
   problem?: string;
 }
+
+type Standing = "stands" | "changed" | "gone" | "unknown";
 
 /** Bytes of a document's plain text. */
 type Span = { begin: number; end: number };
@@ -240,7 +244,16 @@ type AnswerEvent =
 type Found = { trace?: Step[]; passages: Citation[]; sources: Citation[] };
 type Choices = { effort: string; model: string; scope: string[] };
 type Kept = { choices: Choices; turns: Turn[] };
-type Conversation = Kept & { id: string; key: string; running: AbortController | null; onChange(): void };
+
+interface Conversation extends Kept {
+  id: string;
+  key: string;
+  /** It has been in the storage, so its absence there means that another tab has deleted it. */
+  isStored: boolean;
+  isDeleted: boolean;
+  running: AbortController | null;
+  onChange(): void;
+}
 
 interface Turn {
   at: number;
@@ -455,6 +468,7 @@ interface Operation {
   description?: string;
   tags: string[];
   deprecated?: boolean;
+  "x-destructive": boolean;
   parameters?: Parameter[];
   requestBody?: { content: Record<string, { schema?: Schema; example?: unknown }> };
 }

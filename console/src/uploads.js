@@ -4,7 +4,8 @@ import { ApiError, call, path, putFile } from "./api.js";
 import { fill, h } from "./dom.js";
 import { bytes, count, date, number, percent } from "./format.js";
 import { link } from "./route.js";
-import { badge, button, dialog, messageOf, meter, refill } from "./widgets.js";
+import { signedOut } from "./storage.js";
+import { badge, button, dialog, messageOf, meter } from "./widgets.js";
 
 /** @typedef {{ id: string, file?: File, leftOut?: string }} Upload A file, or the reason to leave it out. */
 
@@ -12,6 +13,8 @@ import { badge, button, dialog, messageOf, meter, refill } from "./widgets.js";
 const TELL_EVERY_MS = 3000;
 /** Scans and large files take longer than a request's default time. */
 const TIMEOUT_S = 3600;
+/** So many files that were stored without a remark keep their rows. The list of documents has them all. */
+const PLAIN_ROWS_MAX = 20;
 
 /**
  * @param {HTMLElement} row
@@ -77,45 +80,63 @@ class Uploads {
   events = new EventTarget();
   /** @type {Upload[]} */
   #queue = [];
-  #isRunning = false;
-  #counts = { all: 0, stored: 0, failed: 0, "left out": 0 };
-  #summary = h("header");
+  /**
+   * The files that a stop has held back.
+   * @type {Upload[]}
+   */
+  #unsent = [];
+  /** @type {AbortController | undefined} */
+  #running;
+  #counts = { stored: 0, failed: 0, "left out": 0 };
   #rows = h("ul", { tabindex: 0, "aria-label": "Files" });
+  /** @type {HTMLElement[]} */
+  #plainRows = [];
   #collection;
   #decision = { choice: "", isForAll: false };
+
+  // These are made once, since a button that is replaced between a press and its release gets no click.
+  #title = h("h2", { "aria-live": "polite" });
+  #progress = h("span.row");
+  #stop = button("Stop", () => this.halt());
+  #resume = button("Send the rest", () => this.add(this.#unsent.splice(0)));
+  #clear = button("Clear", () => this.#reset());
+  #ask = h("a.button.primary", {}, "Ask a question");
 
   /** @param {string} collection */
   constructor(collection) {
     this.#collection = collection;
-    this.element.append(this.#summary, this.#rows);
+    this.#ask.href = link({ collection, screen: "ask" });
+    const actions = h("div.row", {}, this.#progress, this.#stop, this.#resume, this.#clear, this.#ask);
+    this.element.append(h("header", {}, this.#title, actions), this.#rows);
+    signedOut.addEventListener("abort", () => this.halt());
   }
 
   /** @param {Upload[]} uploads */
   add = (uploads) => {
     this.#decision.isForAll = false;
     this.#queue = this.#queue.concat(uploads);
-    this.#counts.all += uploads.length;
-    this.#drawSummary();
-    if (!this.#isRunning) this.#run();
+    if (this.#running) this.#drawSummary();
+    else this.#run();
   };
 
   async #run() {
     /** @param {Event} event */
     const keepOpen = (event) => event.preventDefault();
     let toldAt = performance.now();
-    this.#isRunning = true;
-    addEventListener("beforeunload", keepOpen);
+    addEventListener("beforeunload", keepOpen, { signal: signedOut });
     for (let upload = this.#queue.shift(); upload; upload = this.#queue.shift()) {
+      this.#running = new AbortController();
       this.#drawSummary();
-      const outcome = await this.#store(upload);
-      this.#counts[outcome]++;
+      const outcome = await this.#store(upload, this.#running.signal);
+      if (outcome === "not sent") this.#unsent.unshift(upload);
+      else this.#counts[outcome]++;
       if (performance.now() - toldAt > TELL_EVERY_MS) {
         toldAt = performance.now();
         this.events.dispatchEvent(new Event("stored"));
       }
     }
     removeEventListener("beforeunload", keepOpen);
-    this.#isRunning = false;
+    this.#running = undefined;
     this.#drawSummary();
     this.events.dispatchEvent(new Event("stored"));
   }
@@ -123,9 +144,11 @@ class Uploads {
   /**
    * Returns the id under which a file is to be stored, or nothing if it is skipped.
    * @param {string} id
+   * @param {AbortSignal} signal
    */
-  async #chooseId(id) {
+  async #chooseId(id, signal) {
     const stored = await storedAs(this.#collection, id);
+    signal.throwIfAborted();
     if (!stored) return id;
     if (!this.#decision.isForAll) this.#decision = await askAbout(stored, this.#queue.length > 0);
     const { choice } = this.#decision;
@@ -139,9 +162,10 @@ class Uploads {
   /**
    * The rows with a reason stand before the others, so that none is missed in a long list.
    * @param {Upload} upload
-   * @returns {Promise<"stored" | "failed" | "left out">}
+   * @param {AbortSignal} signal
+   * @returns {Promise<"stored" | "failed" | "left out" | "not sent">}
    */
-  async #store({ id, file, leftOut = "" }) {
+  async #store({ id, file, leftOut = "" }, signal) {
     const row = h("li");
     this.#rows.prepend(row);
     if (!file) {
@@ -160,7 +184,7 @@ class Uploads {
     onProgress(0);
     row.className = "current";
     try {
-      const chosen = await this.#chooseId(id);
+      const chosen = await this.#chooseId(id, signal);
       if (!chosen) {
         row.className = "";
         drawRow(row, id, badge("plain", "Left out"), ["A document has this name already."]);
@@ -169,70 +193,87 @@ class Uploads {
       id = chosen;
       const target = path`/v1/collections/${this.#collection}/files/${id}?timeout=${TIMEOUT_S}`;
       /** @type {{ chunks: number, truncated?: number, warnings?: string[] }} */
-      const { chunks, truncated, warnings = [] } = await putFile(target, file, onProgress);
+      const { chunks, truncated, warnings = [] } = await putFile(target, file, onProgress, signal);
       if (truncated) warnings.push(`The embedder did not read the end of ${count(truncated, "passage")}.`);
-      row.className = warnings.length > 0 || chunks === 0 ? "troubled" : "";
-      if (chunks === 0) {
-        drawRow(row, id, badge("plain", "Left out"), ["It has no text.", ...warnings]);
-        return "left out";
-      }
+      row.className = warnings.length > 0 ? "troubled" : "";
       drawRow(row, id, badge(warnings.length > 0 ? "warn" : "good", count(chunks, "passage")), warnings);
+      if (warnings.length === 0) this.#plainRows.push(row);
+      if (this.#plainRows.length > PLAIN_ROWS_MAX) this.#plainRows.shift()?.remove();
       return "stored";
     } catch (error) {
+      if (error === signal.reason) {
+        row.remove();
+        return "not sent";
+      }
+      row.className = "troubled";
+      if (error instanceof ApiError && error.cause === "no_text") {
+        const reasons = ["It has no text, so nothing is stored or replaced."];
+        drawRow(row, id, badge("plain", "Left out"), [
+          ...reasons,
+          ...error.message.split("; warnings: ").slice(1),
+        ]);
+        return "left out";
+      }
       const status = error instanceof ApiError ? error.status : undefined;
       const mayPass = status !== undefined && [0, 408, 429, 503].includes(status);
       const reasons = [messageOf(error)];
       if (status === 413) reasons.push("The command “shoal ingest” stores a large file in parts.");
       const retry = () => {
         row.remove();
-        this.#counts.all--;
         this.#counts.failed--;
         this.add([{ id, file }]);
       };
-      row.className = "troubled";
       drawRow(row, id, [mayPass && button("Try again", retry), badge("bad", "Failed")], reasons);
       return "failed";
     }
   }
 
-  #stop = () => {
-    this.#queue = this.#queue.map(({ id, leftOut }) => ({
-      id,
-      leftOut: leftOut ?? "You stopped the upload.",
-    }));
-  };
+  halt() {
+    this.#unsent = this.#unsent.concat(this.#queue.splice(0));
+    this.#running?.abort();
+    this.#drawSummary();
+  }
 
-  #clear = () => {
-    this.#counts = { all: 0, stored: 0, failed: 0, "left out": 0 };
+  #reset() {
+    this.#counts = { stored: 0, failed: 0, "left out": 0 };
+    this.#unsent = [];
     fill(this.#rows);
     this.#drawSummary();
-  };
+  }
 
   #drawSummary() {
-    const { all, ...outcomes } = this.#counts;
-    const done = Object.values(outcomes).reduce((sum, n) => sum + n);
-    const told = Object.entries(outcomes).flatMap(([outcome, n]) => (n > 0 ? `${number(n)} ${outcome}` : []));
-    const ask = h(
-      "a.button.primary",
-      { href: link({ collection: this.#collection, screen: "ask" }) },
-      "Ask a question",
-    );
-    const actions =
-      done < all
-        ? [meter(done / all), button("Stop", this.#stop)]
-        : [button("Clear", this.#clear), outcomes.stored > 0 && ask];
-    const title = done < all ? `Storing file ${number(done + 1)} of ${number(all)}` : told.join(", ");
-    this.element.hidden = all === 0;
-    refill(this.#summary, [h("h2", { "aria-live": "polite" }, title), h("div.row", {}, actions)]);
+    const outcomes = Object.entries({ ...this.#counts, "not sent": this.#unsent.length });
+    const told = outcomes.flatMap(([outcome, n]) => (n > 0 ? `${number(n)} ${outcome}` : [])).join(", ");
+    const isRunning = Boolean(this.#running);
+    const done = Object.values(this.#counts).reduce((sum, n) => sum + n);
+    const all = done + 1 + this.#queue.length;
+    const doing = this.#running?.signal.aborted
+      ? "Stopping after this file"
+      : `Storing file ${number(done + 1)} of ${number(all)}`;
+    const hadFocus = document.activeElement === this.#stop;
+    fill(this.#title, isRunning ? doing : told);
+    fill(this.#progress, isRunning && meter(done / all));
+    this.element.hidden = !isRunning && !told;
+    this.#stop.hidden = !isRunning;
+    this.#resume.hidden = isRunning || this.#unsent.length === 0;
+    this.#clear.hidden = isRunning;
+    this.#ask.hidden = isRunning || this.#counts.stored === 0;
+    if (hadFocus && !isRunning) this.#rows.focus();
   }
 }
 
-/** @type {Map<string, Uploads>} */
+/** @type {Map<string, { created?: string, panel: Uploads }>} */
 const uploads = new Map();
 
-/** @param {string} collection */
-export function uploadsOf(collection) {
-  const found = uploads.get(collection) ?? new Uploads(collection);
-  uploads.set(collection, found);
-  return found;
+/**
+ * A new collection of a name gets a new panel, and none of the files that were meant for the old one.
+ * @param {Collection} collection
+ */
+export function uploadsOf({ name, created }) {
+  const known = uploads.get(name);
+  if (known && known.created === created) return known.panel;
+  known?.panel.halt();
+  const panel = new Uploads(name);
+  uploads.set(name, { created, panel });
+  return panel;
 }

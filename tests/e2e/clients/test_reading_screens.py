@@ -117,7 +117,8 @@ def test_answers_and_documents_are_built_from_blocks(server: Shoald, model: Prov
     expect(answer.locator("ol ul li")).to_contain_text("<b>blue</b> ![x](/x.png)")
     assert answer.locator("pre").text_content() == "open  drawer [1]"
     answer.locator(".mark").first.click()
-    quote = page.evaluate("JSON.parse(Object.values(localStorage)[0]).turns[2].citations[0].quote")
+    quote = page.evaluate("""() => JSON.parse(Object.entries(localStorage).find(
+        ([key]) => key.includes("conversation"))[1]).turns[2].citations[0].quote""")
     expect(page.locator(".reader mark").first).to_have_text(quote)
 
     follow(page, "Search")
@@ -171,7 +172,7 @@ def test_a_conversation_is_kept_while_its_documents_may_be_read(server: Shoald, 
     button(page, "Delete “Where is the key kept?”").click()
     confirm(page, "Delete")
     expect(page.locator(".turn, .conversations a")).to_have_count(0)
-    assert "shoal" not in page.evaluate("Object.keys(localStorage).join()")
+    assert "conversation" not in page.evaluate("Object.keys(localStorage).join()")
 
 
 def test_names_are_searched_and_not_replaced_unasked(server: Shoald, visit: Visit,

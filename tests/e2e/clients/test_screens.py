@@ -616,6 +616,7 @@ def test_two_tenants_see_only_their_own_in_one_browser(server: Shoald, visit: Vi
         expect(page.locator(".tabs a")).to_have_text(["Your key", "Limits", "Models"])
         expect(button(page, "New collection")).to_have_count(0)
         button(page, "Sign out").click()
+        confirm(page, "Sign out")
 
 
 def test_a_key_that_reads_is_offered_no_change(server: Shoald, visit: Visit) -> None:
