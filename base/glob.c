@@ -1,10 +1,12 @@
 #include "base/glob.h"
 
 #include "base/scan.h"
+#include "base/utf8.h"
 #include "base/work.h"
 
 #include <fnmatch.h>
 #include <limits.h>
+#include <utf8proc.h>
 
 struct slice glob_of_line(struct slice line)
 {
@@ -14,6 +16,26 @@ struct slice glob_of_line(struct slice line)
         line.len--;
     }
     return line_begins(line, "#") ? SLICE_LIT("") : line;
+}
+
+/* Folds the case of letters beyond ASCII, which fnmatch() does not know, and returns whether the
+ * text has any such character. The few letters whose length would change stay as they are. */
+static bool fold_beyond_ascii(char *text, size_t len)
+{
+    bool has_any = false;
+    for (size_t at = 0; at < len;) {
+        const struct utf8_step step = utf8_step(text + at, len - at);
+        if (step.kind == UTF8_CHAR && step.len > 1) {
+            uint8_t bytes[4];
+            const int32_t folded = utf8proc_tolower(utf8proc_toupper((int32_t)step.code));
+            if ((size_t)utf8proc_encode_char(folded, bytes) == step.len) {
+                memcpy(text + at, bytes, step.len);
+            }
+            has_any = true;
+        }
+        at += step.len;
+    }
+    return has_any;
 }
 
 static bool name_matches(struct slice glob, struct slice name, bool ignores_case)
@@ -27,7 +49,12 @@ static bool name_matches(struct slice glob, struct slice name, bool ignores_case
     glob_text[glob.len] = '\0';
     memcpy(name_text, name.data, name.len);
     name_text[name.len] = '\0';
-    return fnmatch(glob_text, name_text, ignores_case ? FNM_CASEFOLD : 0) == 0;
+    if (fnmatch(glob_text, name_text, ignores_case ? FNM_CASEFOLD : 0) == 0) {
+        return true;
+    }
+    return ignores_case && fold_beyond_ascii(glob_text, glob.len) &&
+           fold_beyond_ascii(name_text, name.len) &&
+           fnmatch(glob_text, name_text, FNM_CASEFOLD) == 0;
 }
 
 /* "**" stands for any number of folders. After a mismatch only the last one takes another name,
