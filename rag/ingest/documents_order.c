@@ -34,24 +34,71 @@ struct ordering {
     const struct documents_query *query;
     const char *time;      /* the member of heads by which they are ordered; NULL: none of those */
     struct json_path path; /* into the metadata; empty: it is a time, or the id */
+    bool is_by_name;       /* Ids are compared as people do, and not by their bytes. */
     struct head_place first; /* the cursor's, if the query has one */
     struct head_place *best; /* so far; it has room for twice `wanted` */
     size_t len, wanted;
     bool is_full; /* best[wanted - 1] is the last that can still win. */
 };
 
+/* Takes the digits at the beginning of a text, and returns them without their leading zeros. */
+static struct slice take_number(struct slice *text)
+{
+    size_t begin = 0;
+    while (begin < text->len && text->data[begin] == '0') {
+        begin++;
+    }
+    size_t end = begin;
+    while (end < text->len && char_is_digit(text->data[end])) {
+        end++;
+    }
+    const struct slice digits = slice_make(text->data + begin, end - begin);
+    *text = line_from(*text, end);
+    return digits;
+}
+
+static uint32_t take_letter(struct slice *text)
+{
+    const struct utf8_step step = utf8_step(text->data, text->len);
+    *text = line_from(*text, step.len);
+    return step.kind == UTF8_CHAR ? utf8_fold(step.code) : UINT32_MAX;
+}
+
+/* Case and accents do not count, and numbers count by their values. */
+static int compare_names(struct slice x, struct slice y)
+{
+    while (x.len > 0 && y.len > 0) {
+        int order = 0;
+        if (char_is_digit(x.data[0]) && char_is_digit(y.data[0])) {
+            const struct slice m = take_number(&x);
+            const struct slice n = take_number(&y);
+            order = m.len == n.len ? slice_compare(m, n) : m.len < n.len ? -1 : 1;
+        } else {
+            const uint32_t c = take_letter(&x);
+            const uint32_t d = take_letter(&y);
+            order = (c > d) - (c < d);
+        }
+        if (order != 0) {
+            return order;
+        }
+    }
+    return (x.len > 0) - (y.len > 0);
+}
+
 static int compare_places(const void *a, const void *b, void *ordering)
 {
+    const struct ordering *o = ordering;
     const struct head_place *x = a;
     const struct head_place *y = b;
     if (x->kind != y->kind) {
         return x->kind < y->kind ? -1 : 1;
     }
     int order = x->kind == PLACE_NUMBER ? order_value_compare(&x->number, &y->number)
-                : x->kind == PLACE_TEXT ? slice_compare(x->text, y->text)
-                                        : 0;
+                : x->kind != PLACE_TEXT ? 0
+                : o->is_by_name         ? compare_names(x->text, y->text)
+                                        : slice_compare(x->text, y->text);
     order = order != 0 ? order : point_id_compare(&x->id, &y->id);
-    return ((const struct ordering *)ordering)->query->descends ? -order : order;
+    return o->query->descends ? -order : order;
 }
 
 static bool is_before_cursor(struct ordering *o, const struct head_place *p)
@@ -259,11 +306,12 @@ static enum shoal_err begin(struct ordering *o)
     o->time = slice_is(by, DOCUMENT_UPDATED_MEMBER)   ? DOCUMENT_UPDATED_MEMBER
               : slice_is(by, DOCUMENT_CREATED_MEMBER) ? DOCUMENT_CREATED_MEMBER
                                                       : NULL;
+    o->is_by_name = slice_is(by, "name");
     if (line_begins(by, "metadata.")) {
         TRY_PREFIX(json_path_parse(by, o->r.ctx->arena, &o->path, o->r.why), o->r.why, "order_by");
-    } else if (o->time == NULL && !slice_is(by, "id")) {
+    } else if (o->time == NULL && !o->is_by_name && !slice_is(by, "id")) {
         return err_set(o->r.why, SHOAL_EINVAL,
-                       "order_by: must be updated, created, id or metadata.NAME");
+                       "order_by: must be updated, created, id, name or metadata.NAME");
     }
     if (o->query->has_offset ||
         (o->query->cursor.len > 0 && !parse_cursor(o->query->cursor, &o->first))) {

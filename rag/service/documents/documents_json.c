@@ -651,8 +651,9 @@ static const struct json_key query_keys[] = {
       .description = "Only the documents with these ids, instead of `filter` and `order_by`." },
     { JSON_FIELD_OPT("order_by", struct documents_query, order_by),
       .description =
-          "`updated`, `created`, `id` or `metadata.NAME`. Documents without a value come "
-          "last. The last two orders read every document that matches." },
+          "`updated`, `created`, `id`, `name` or `metadata.NAME`. `name` orders the ids without "
+          "regard to case and accents, and their numbers by value. Documents without a value come "
+          "last. The last three orders read every document that matches." },
     { JSON_FIELD_OPT("descending", struct documents_query, descends),
       .description = "With `true`, the newest or highest come first." },
     { JSON_FIELD_OPT("with_traces", struct documents_query, with_traces),
