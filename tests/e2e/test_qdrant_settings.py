@@ -236,3 +236,13 @@ def test_telemetry_of_a_cluster_tells_which_replicas_are_away(tmp_path):
         for shard in collections["c"]["shards"]:
             states = {replica["peer_id"]: replica["state"] for replica in shard["replicas"]}
             assert states.pop(away) == "Dead" and [*states.values()] == ["Active", "Active"]
+
+        def dead():
+            placement = first.ok("GET", C + "/cluster")["remote_shards"]
+            told = first.ok("GET", "/telemetry?details_level=3")["collections"]["collections"]
+            [shards] = [each["shards"] for each in told if each["id"] == "c"]
+            return ([replica["peer_id"] for replica in placement if replica["state"] == "Dead"],
+                    [int(peer) for shard in shards
+                     for peer, state in shard["replicate_states"].items() if state == "Dead"])
+
+        until(lambda: dead() == ([away, away], [away, away]), [first])

@@ -11,7 +11,7 @@
 enum replica_state { REPLICA_ACTIVE, REPLICA_PARTIAL, REPLICA_DEAD };
 static const struct json_type state_type = {
     JSON_WORD_TYPE(JSON_NAMES("Active", "Partial", "Dead")),
-    .description = "`Partial`: it is being copied. `Dead`: the shard does not answer."
+    .description = "`Partial`: it is being copied. `Dead`: its node or its shard does not answer."
 };
 
 /* A shard, or one of its replicas. */
@@ -58,13 +58,8 @@ static bool is_shown(const struct shard_row *s)
     return !s->of->collection->keyed || s->shard->key != NULL;
 }
 
-/* Without a view of the nodes, a replica counts as answering if its shard does. */
-static bool answers(const struct shard_row *s, uint64_t node)
+static bool node_answers(const struct cluster_view *v, uint64_t node)
 {
-    const struct cluster_view *v = s->of->view;
-    if (v == NULL) {
-        return s->seen != NULL && s->seen->answered;
-    }
     size_t i = 0;
     while (i < v->map->nodes_len && v->map->nodes[i].id != node) {
         i++;
@@ -72,13 +67,22 @@ static bool answers(const struct shard_row *s, uint64_t node)
     return i < v->map->nodes_len && v->answers[i];
 }
 
+/* A shard answers as long as some of its replicas do, so its answer says nothing of the others. */
+static enum replica_state state_of(const struct shard_row *s, const struct catalog_replica *replica)
+{
+    if (!node_answers(s->of->view, replica->node)) {
+        return REPLICA_DEAD;
+    }
+    const bool shard_answers = s->of->info == NULL || (s->seen != NULL && s->seen->answered);
+    return replica->comes ? REPLICA_PARTIAL : shard_answers ? REPLICA_ACTIVE : REPLICA_DEAD;
+}
+
 static struct shard_row replica_at(const struct shard_row *s, size_t i)
 {
     const struct catalog_replica *replica = &s->shard->replicas[i];
-    const enum replica_state state = answers(s, replica->node) ? REPLICA_ACTIVE : REPLICA_DEAD;
     struct shard_row r = *s;
     r.node = replica->node;
-    r.state = replica->comes ? REPLICA_PARTIAL : state;
+    r.state = state_of(s, replica);
     return r;
 }
 
@@ -229,9 +233,12 @@ enum shoal_err rest_get_collection_cluster(struct rest_call *call)
     TRY(query_info(collection, &call->base.ctx, &info, &call->base.why));
     const struct catalog_map *m = call_map(&call->base);
     TRY_ALLOC(m);
+    struct cluster_view view;
+    cluster_view_take(&view, call->base.gateway, m);
     const struct rest_placement p = { .collection = catalog_map_resolve(m, call->base.names[0]),
                                       .own = rest_own_node(call, m),
-                                      .info = &info };
+                                      .info = &info,
+                                      .view = &view };
     if (p.collection == NULL) {
         return err_set(&call->base.why, SHOAL_ENOTFOUND, "Collection `%s` was deleted just now",
                        collection->name);
@@ -291,9 +298,8 @@ static void each_state(const struct json_rows *out, const void *shard)
 {
     const struct shard_row *s = shard;
     for (size_t i = 0; i < s->shard->replicas_len; i++) {
-        const uint64_t node = s->shard->replicas[i].node;
-        const enum replica_state state = answers(s, node) ? REPLICA_ACTIVE : REPLICA_DEAD;
-        json_numbered_row(out, node, &state);
+        const struct shard_row r = replica_at(s, i);
+        json_numbered_row(out, r.node, &r.state);
     }
 }
 
@@ -337,7 +343,7 @@ static const struct json_key shard_keys[] = {
     { JSON_FIELD_ROWS("remote", each_other_replica, &remote_type),
       .description = "Its replicas on other nodes." },
     { JSON_FIELD_MAP("replicate_states", each_state, &state_type),
-      .description = "By node id: `Active` if the shard answers, or else `Dead`." },
+      .description = "The states of its replicas, by the ids of their nodes." },
     { JSON_ALWAYS_NULL("partial_snapshot") },
 };
 static const struct json_type shard_type = { .name = "ShardTelemetry", JSON_KEYS(shard_keys) };

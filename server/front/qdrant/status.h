@@ -14,11 +14,11 @@ extern const struct json_type rest_trouble_type;
 struct cluster_view;
 struct memory_use;
 
-/* A collection's shards, with what is known of them. It has either `info` or `view`. */
+/* A collection's shards, with what is known of them. */
 struct rest_placement {
     const struct catalog_collection *collection;
     uint64_t own;                    /* as rest_own_node gives it */
-    const struct query_info *info;   /* what the shards have answered */
+    const struct query_info *info;   /* what the shards have answered; NULL: they were not asked */
     const struct cluster_view *view; /* which nodes answer */
 };
 /* A struct rest_placement, as /cluster/telemetry shows it, and as members of /telemetry. */

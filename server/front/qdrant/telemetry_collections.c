@@ -8,6 +8,7 @@
 #include "base/clock.h"
 #include "base/json/json_view.h"
 #include "base/scope.h"
+#include "server/cluster/cluster_view.h"
 #include "server/front/http/call.h"
 #include "server/front/qdrant/schemas.h"
 #include "server/front/qdrant/settings.h"
@@ -82,6 +83,7 @@ static void ask_shards(const struct call *call, const struct query_context *ctx,
 }
 
 static enum shoal_err put_collection(const struct rest_telemetry *t,
+                                     const struct cluster_view *view,
                                      const struct query_context *ctx,
                                      const struct catalog_collection *c, struct json_writer *w)
 {
@@ -98,7 +100,7 @@ static enum shoal_err put_collection(const struct rest_telemetry *t,
     if (level != LEVEL_NAMES) {
         ask_shards(&t->call->base, ctx, &one);
     }
-    const struct rest_placement shards = { c, rest_own_node(t->call, t->map), &one.info, NULL };
+    const struct rest_placement shards = { c, rest_own_node(t->call, t->map), &one.info, view };
     one.shards = level >= LEVEL_SHARDS ? &shards : NULL;
     json_type_write(w, level < LEVEL_NAMES ? &sums_type : &details_type, &one);
     return SHOAL_OK;
@@ -108,11 +110,15 @@ static void each_collection(const struct json_rows *out, const void *telemetry)
 {
     const struct rest_telemetry *t = telemetry;
     struct query_context ctx = t->call->base.ctx;
+    struct cluster_view view = { .map = t->map };
+    if (t->call->base.options.details_level >= LEVEL_SHARDS) {
+        cluster_view_take(&view, t->call->base.gateway, t->map);
+    }
     const uint64_t until_ns = clock_mono_ns(ctx.clock) + WAIT_NS;
     ctx.deadline_ns = until_ns < ctx.deadline_ns ? until_ns : ctx.deadline_ns;
     for (size_t i = 0; i < t->map->collections_len && *t->rc == SHOAL_OK; i++) {
         if (!catalog_is_pending(t->map->collections[i])) {
-            *t->rc = put_collection(t, &ctx, t->map->collections[i], out->w);
+            *t->rc = put_collection(t, &view, &ctx, t->map->collections[i], out->w);
         }
     }
 }
