@@ -27,6 +27,15 @@ static const struct json_key published_keys[] = {
       .description = "The collection's name at that time." },
     { JSON_FIELD("address", struct published_record, address), .required = true,
       .description = "Where it was published." },
+    { JSON_FIELD_OPT("published_at", struct published_record, published_at),
+      .description = "When the last successful publish began, as a time of RFC 3339. The following "
+                     "fields describe that one." },
+    { JSON_FIELD_OPT("points", struct published_record, points),
+      .description = "The number of its points." },
+    { JSON_FIELD_OPT("bytes", struct published_record, bytes),
+      .description = "The size of its objects." },
+    { JSON_FIELD_OPT("encrypted", struct published_record, is_encrypted),
+      .description = "`true` if it is encrypted." },
 };
 const struct json_type published_record_type = { JSON_OBJECT_TYPE(struct published_record,
                                                                   published_keys) };

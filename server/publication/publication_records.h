@@ -27,6 +27,10 @@ extern const struct json_type attachment_record_type;
 struct published_record {
     char collection[CATALOG_NAME_MAX + 1];
     char address[PUBLICATION_ADDRESS_MAX + 1];
+    /* These describe the last publish that has succeeded. */
+    char published_at[JSON_TIME_MAX]; /* empty: none has */
+    uint64_t points, bytes;
+    bool is_encrypted;
 };
 extern const struct json_type published_record_type;
 

@@ -175,7 +175,8 @@ static int print_list(struct json_value result)
     cli_print_each(result, "attached",
                    "{name} is attached from {address}[: {points:n} point{points:s}]"
                    "[, published {published_at}][; {problem}]\n");
-    cli_print_each(result, "published", "{collection} was published to {address}\n");
+    cli_print_each(result, "published",
+                   "{collection} was published to {address}[ at {published_at}]\n");
     if (cli_len(result, "attached") + cli_len(result, "published") == 0) {
         puts("no publications");
     }

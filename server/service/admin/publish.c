@@ -99,6 +99,7 @@ struct publish_call {
     struct slice name;
     uint64_t first_shard; /* 0 before the first check */
     const char *address;
+    uint64_t began_s; /* since 1970 */
     bool is_recorded;
     bool is_local_only, has_backlog;
     uint64_t pending, hidden; /* points */
@@ -232,16 +233,29 @@ static enum shoal_err check_points(struct publish_call *p, struct errbuf *why)
 
 /* --- publishing ------------------------------------------------------------------------------- */
 
-/* From then on erasure receipts list the publication. */
-static enum shoal_err record(struct publish_call *p, struct errbuf *why)
+/* From then on erasure receipts list the publication. Without the report of a publish that has
+ * ended, the record keeps what it says of the last one. */
+static enum shoal_err record(struct publish_call *p, const struct publish_report *report,
+                             struct errbuf *why)
 {
     SCOPED(buf_release) struct buf value = buf_make(RECORD_VALUE_MAX);
-    struct published_record r;
+    struct published_record r = { 0 };
     char name[RECORD_NAME_MAX + 1];
+    (void)snprintf(name, sizeof(name), "%.*s/%016" PRIx64, (int)p->name.len, p->name.data,
+                   hash64(p->address, strlen(p->address)));
+    SCOPED(catalog_map_unref) struct catalog_map *m = gateway_map(p->call->gateway);
+    const struct catalog_record *last = catalog_records_find(m, PUBLISHED_KIND,
+                                                             slice_from_str(name));
+    if (report != NULL) {
+        json_print_time(p->began_s, r.published_at);
+        r.points = report->points;
+        r.bytes = report->bytes;
+        r.is_encrypted = report->encrypted;
+    } else if (last != NULL) {
+        TRY(publication_record_read(&published_record_type, last->value, &r, why));
+    }
     (void)slice_put(r.collection, sizeof(r.collection), 0, p->name);
     (void)slice_put(r.address, sizeof(r.address), 0, slice_from_str(p->address));
-    (void)snprintf(name, sizeof(name), "%s/%016" PRIx64, r.collection,
-                   hash64(r.address, strlen(r.address)));
     TRY(json_encode(&published_record_type, &r, &value));
     TRY(record_put(call_directory(p->call), PUBLISHED_KIND, slice_from_str(name), buf_slice(&value),
                    RECORD_ANY, p->call->ctx.deadline_ns, why));
@@ -254,7 +268,7 @@ static enum shoal_err allow(void *arg, bool is_last, struct errbuf *why)
     struct publish_call *p = arg;
     TRY(directory_confirm(call_directory(p->call), p->call->ctx.deadline_ns, why));
     TRY(check_settings(p, why));
-    TRY(p->is_recorded ? SHOAL_OK : record(p, why));
+    TRY(p->is_recorded ? SHOAL_OK : record(p, NULL, why));
     return is_last ? check_points(p, why) : SHOAL_OK;
 }
 
@@ -329,6 +343,7 @@ static enum shoal_err publish(struct call *call, const void *request, void *repl
     TRY(check_points(&p, &call->why));
     TRY(open_place(call, p.request, false, &place));
     p.address = place->address;
+    p.began_s = clock_wall_ns(call->ctx.clock) / NS_PER_S;
     const struct publish_order order = { .access = publications_access(config->publications),
                                          .place = place,
                                          .snapshots = config->snapshots,
@@ -339,6 +354,12 @@ static enum shoal_err publish(struct call *call, const void *request, void *repl
                                          .arg = &p,
                                          .deadline_ns = call->ctx.deadline_ns };
     TRY(publisher_run(&order, reply, &call->why));
+    struct errbuf why = { 0 };
+    const enum shoal_err rc = record(&p, reply, &why);
+    if (rc != SHOAL_OK) {
+        TRY(call_warn(call, "it is published, but the list of publications lacks its time: %s",
+                      err_why(&why, rc)));
+    }
     return warn(&p, reply);
 }
 
