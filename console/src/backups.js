@@ -1,23 +1,29 @@
 // Lists, makes, restores and deletes backups, and tells what is wrong with them.
-import { ApiError, call, path, send } from "./api.js";
+import { ApiError, call, path, wholeReply } from "./api.js";
 import { h, icon } from "./dom.js";
-import { bytes, count, date } from "./format.js";
+import { byName, bytes, count, date } from "./format.js";
+import { tableCard } from "./lists.js";
+import { live, lookAgain } from "./live.js";
 import { problemNotice } from "./problems.js";
-import { refresh } from "./route.js";
+import { storesCard, verifyBackups } from "./stores.js";
 import {
   badge,
   button,
-  card,
   dialog,
-  empty,
   failure,
   field,
   iconButton,
-  jsonView,
+  messageOf,
+  notice,
   select,
-  table,
   toast,
 } from "./widgets.js";
+
+/** Each look reads the list of backups from the store. */
+const EVERY_MS = 10_000;
+/** No collection has this name. */
+const EVERYTHING = "/";
+const NAMED_MAX = 10;
 
 /** @param {{ partial?: boolean }} body */
 async function backUp(body) {
@@ -27,7 +33,7 @@ async function backUp(body) {
     made.note ? "warn" : "good",
     `The backup is done; ${bytes(made.sent_bytes)} were new. ${made.note ?? ""}`,
   );
-  refresh();
+  lookAgain();
 }
 
 /** If a collection cannot be saved, this offers a backup of the others. */
@@ -39,15 +45,6 @@ async function create() {
     const action = () => backUp({ partial: true });
     dialog({ title: "The backup failed", verb: "Make a partial backup", action }, failure(error));
   }
-}
-
-async function verify() {
-  /** @type {VerifyReport} */
-  const report = await call("POST", "/v1/snapshots/verify");
-  const done = `Read ${bytes(report.bytes)}, and sent ${count(report.repaired, "part")} again.`;
-  const verdict = report.sound ? "All is sound." : report.faults.join(". ") || "Some damage remains.";
-  toast(report.sound ? "good" : "warn", `${done} ${verdict}`);
-  refresh();
 }
 
 /**
@@ -64,17 +61,39 @@ function offerOf({ name, state, collections, damaged }) {
   };
 }
 
-/** @param {Offer} offer */
-function restore({ name, collections, offersAll }) {
+/** @param {RestoreReport} report */
+function reportView({ collections, asleep, aliases, tenants, revived_keys, shards_short_of_copies, notes }) {
+  const keys = revived_keys.map(({ tenant, id }) => `${tenant}/${id}`);
+  const sentences = [
+    collections.length > 0 &&
+      `Restored ${count(collections.length, "collection")}: ${collections.join(", ")}.`,
+    asleep.length > 0 && `These sleep in the store: ${asleep.join(", ")}.`,
+    aliases + tenants > 0 && `Restored ${count(tenants, "tenant")}, and ${aliases} of the aliases.`,
+  ];
+  const warnings = [
+    keys.length > 0 && `These keys work again: ${keys.join(", ")}.`,
+    shards_short_of_copies > 0 && `Still under-replicated: ${count(shards_short_of_copies, "shard")}.`,
+    ...notes,
+  ];
+  return [
+    sentences.map((text) => text && h("p", {}, text)),
+    warnings.map((text) => text && notice("warn", text)),
+  ];
+}
+
+/**
+ * @param {Offer} offer
+ * @param {string | null} chosen a collection. If the backup lacks it, the user has to choose.
+ */
+function restore({ name, collections, offersAll }, chosen) {
   /** @type {[string, string][]} */
-  const single = collections.map((collection) => [collection, `Only the collection ${collection}`]);
-  const what = select(offersAll ? [...single, ["", "Everything in it"]] : single, collections[0] ?? "");
+  const options = collections.toSorted(byName).map((one) => [one, `Only the collection ${one}`]);
+  if (offersAll) options.push([EVERYTHING, "Everything in it"]);
+  const what = select([["", "Choose what to restore"], ...options], chosen ?? "", { required: true });
   async function action() {
-    const body = { collection: what.value || undefined };
-    // The report stands beside the result. It names what was left out, and keys that work again.
-    const reply = await (await send("POST", path`/v1/snapshots/${name}/restore`, { body })).json();
-    const report = Object.entries(reply).filter(([key]) => !["result", "status", "time"].includes(key));
-    dialog({ title: "Restored", verb: "Done" }, jsonView(Object.fromEntries(report))).then(refresh);
+    const body = { collection: what.value === EVERYTHING ? undefined : what.value };
+    const reply = await wholeReply("POST", path`/v1/snapshots/${name}/restore`, { body });
+    dialog({ title: "Restored", verb: "Done" }, reportView(reply.restored)).then(lookAgain);
   }
   return dialog(
     { title: `Restore ${name}?`, verb: "Restore", danger: true, action },
@@ -87,33 +106,40 @@ function restore({ name, collections, offersAll }) {
   );
 }
 
-/** @param {{ name: string }} backup */
-async function remove({ name }) {
+/**
+ * @param {string} name
+ * @param {string} loss says what is lost with it
+ */
+async function remove(name, loss) {
   const action = () => call("DELETE", path`/v1/snapshots/${name}`);
-  const text = h("p", {}, "The other backups stay intact.");
-  if (await dialog({ title: `Delete ${name}?`, verb: "Delete", danger: true, action }, text)) refresh();
+  await dialog({ title: `Delete ${name}?`, verb: "Delete", danger: true, action }, h("p", {}, loss));
+  lookAgain();
 }
 
 /**
  * @param {Offer} backup
- * @param {boolean} mayChange
+ * @param {string | null} chosen
+ * @param {() => string} loss
  */
-function actions(backup, mayChange) {
-  return (
-    mayChange && [
-      (backup.offersAll || backup.collections.length > 0) &&
-        button("Restore", () => restore(backup), { "aria-label": `Restore ${backup.name}` }),
-      iconButton("trash", `Delete ${backup.name}`, () => remove(backup)),
-    ]
-  );
+function actions(backup, chosen, loss) {
+  return [
+    (backup.offersAll || backup.collections.length > 0) &&
+      button("Restore", () => restore(backup, chosen), { "aria-label": `Restore ${backup.name}` }),
+    iconButton("trash", `Delete ${backup.name}`, () => remove(backup.name, loss())),
+  ];
 }
 
 /**
- * @param {SleepingSnapshot[]} snapshots
+ * @param {SleepingSnapshot} snapshot
  * @param {boolean} mayChange
  */
-function sleepingCard(snapshots, mayChange) {
-  const rows = snapshots.map(({ name, collection, state, damaged, slept, points, own, bytes: size }) => [
+function sleepingRow({ name, collection, state, damaged, slept, points, own, bytes: size }, mayChange) {
+  const loss =
+    state === "woken"
+      ? `The collection ${collection} has woken since, and does not need this copy.`
+      : `This may be the only copy of the collection ${collection}. It cannot be brought back.`;
+  const offer = { name, collections: damaged ? [] : [collection], offersAll: false };
+  return [
     [
       collection,
       badge(state === "stray" ? "warn" : "plain", state),
@@ -123,74 +149,111 @@ function sleepingCard(snapshots, mayChange) {
     date(slept),
     count(points, "point"),
     bytes(size),
-    actions(
-      { name, collections: damaged ? [] : [collection], offersAll: !damaged },
-      mayChange && !(own && state === "asleep"),
-    ),
-  ]);
-  return card("Sleeping collections", null, table(["Collection", "Since", "Holds", "#Size", ""], rows));
+    mayChange && !(own && state === "asleep") && actions(offer, collection, () => loss),
+  ];
+}
+
+/** @param {Backup} backup */
+function backupCells(backup) {
+  return [
+    [
+      backup.name,
+      backup.latest && badge("good", "latest"),
+      backup.state !== "complete" && badge(backup.state === "damaged" ? "bad" : "warn", backup.state),
+      backup.scheduled && badge("plain", "scheduled"),
+      backup.zone && badge("plain", backup.zone),
+      backup.damaged.length > 0 && h("small.line", {}, `Cannot restore ${backup.damaged.join(", ")}.`),
+      ...backup.missing.map(({ name, reason, kept }) =>
+        h(
+          "small.line",
+          {},
+          `Could not save ${name}${kept ? `, and has its copy of ${date(kept)}` : ""}: ${reason}`,
+        ),
+      ),
+    ],
+    date(backup.created),
+    backup.state === "unfinished"
+      ? "nothing yet"
+      : `${count(backup.collections.length, "collection")}, ${count(backup.tenants, "tenant")}`,
+    bytes(backup.bytes),
+  ];
 }
 
 /**
- * @param {Backup[]} backups
- * @param {boolean} mayChange
+ * Says what is lost with a backup: the collections that no other one can restore.
+ * @param {Backup} backup
+ * @param {Backup[]} all
  */
-function backupsCard(backups, mayChange) {
-  const add = mayChange && button([icon("plus"), "Back up now"], create, { class: "primary" });
-  if (backups.length === 0) {
-    const schedule = h("code", {}, "--backup-every 24h");
-    return empty(
-      "database",
-      "No backups yet",
-      ["Make one now, or start the server with ", schedule, "."],
-      add,
-    );
+function lossWith(backup, all) {
+  const kept = new Set(all.flatMap((other) => (other === backup ? [] : offerOf(other).collections)));
+  const lost = offerOf(backup).collections.filter((name) => !kept.has(name));
+  return lost.length > 0
+    ? `No other backup has ${lost.length > NAMED_MAX ? `${lost.length} of its collections` : lost.join(", ")}.`
+    : "The other backups stay intact.";
+}
+
+/**
+ * The state of the stores is shown also when their backups cannot be listed.
+ * @param {AbortSignal} signal
+ */
+async function load(signal) {
+  /** @type {Status} */
+  const status = await call("GET", "/v1/status", { signal });
+  const problems = status.problems.filter(({ kind }) => kind === "backup_failing");
+  const stores = status.backups.map((store) => ({ ...store, check_age_s: undefined }));
+  try {
+    /** @type {{ result: Backup[], sleeping: SleepingSnapshot[] }} */
+    const { result, sleeping } = await wholeReply("GET", "/v1/snapshots", { signal });
+    result.sort((a, b) => b.created.localeCompare(a.created) || b.name.localeCompare(a.name));
+    sleeping.sort((a, b) => byName(a.collection, b.collection));
+    return { problems, stores, backups: result, sleeping };
+  } catch (error) {
+    if (problems.length === 0) throw error;
+    return { problems, stores, backups: [], sleeping: [], trouble: messageOf(error) };
   }
-  const rows = backups
-    .toSorted((a, b) => b.created.localeCompare(a.created) || b.name.localeCompare(a.name))
-    .map((backup) => [
-      [
-        backup.name,
-        backup.latest && badge("good", "latest"),
-        backup.state !== "complete" && badge(backup.state === "damaged" ? "bad" : "warn", backup.state),
-        backup.scheduled && badge("plain", "scheduled"),
-        backup.zone && badge("plain", backup.zone),
-        backup.damaged.length > 0 && h("small.line", {}, `Cannot restore ${backup.damaged.join(", ")}.`),
-        ...backup.missing.map(({ name, reason, kept }) =>
-          h(
-            "small.line",
-            {},
-            `Could not save ${name}${kept ? `, and has its copy of ${date(kept)}` : ""}: ${reason}`,
-          ),
-        ),
-      ],
-      date(backup.created),
-      backup.state === "unfinished"
-        ? "nothing yet"
-        : `${count(backup.collections.length, "collection")}, ${count(backup.tenants, "tenant")}`,
-      bytes(backup.bytes),
-      actions(offerOf(backup), mayChange),
-    ]);
-  const tools = mayChange && [button("Verify", verify), add];
-  return card(count(backups.length, "backup"), tools, table(["Backup", "Made", "Holds", "#Size", ""], rows));
 }
 
 /** @param {View} view */
-export async function backupsTab({ caller, signal }) {
+export function backupsTab({ caller, params, signal }) {
   const mayChange = caller.role === "operator";
-  /** @type {Status} */
-  const { problems } = await call("GET", "/v1/status", { signal });
-  const notices = problems.filter(({ kind }) => kind === "backup_failing").map(problemNotice);
-  try {
-    /** @type {{ result: Backup[], sleeping: SleepingSnapshot[] }} */
-    const { result, sleeping } = await (await send("GET", "/v1/snapshots", { signal })).json();
+  /** @type {Backup[]} */
+  let all = [];
+  const verify = button("Verify", verifyBackups);
+  const backupsCard = tableCard({
+    noun: "backup",
+    columns: ["Backup", "Made", "Holds", "#Size", ""],
+    textOf: (/** @type {Backup} */ { name, collections }) => `${name} ${collections.join(" ")}`,
+    row: (backup) => [
+      ...backupCells(backup),
+      mayChange && actions(offerOf(backup), params.get("collection"), () => lossWith(backup, all)),
+    ],
+    actions: mayChange && [verify, button([icon("plus"), "Back up now"], create, { class: "primary" })],
+    none: h(
+      "p.hint",
+      {},
+      "Make one now, or start the server with ",
+      h("code", {}, "--backup-every 24h"),
+      ".",
+    ),
+  });
+  const sleepingCard = tableCard({
+    noun: "collection",
+    columns: ["Collection", "Since", "Holds", "#Size", ""],
+    textOf: (/** @type {SleepingSnapshot} */ { collection }) => collection,
+    row: (snapshot) => sleepingRow(snapshot, mayChange),
+  });
+  /** @param {Awaited<ReturnType<typeof load>>} data */
+  function draw({ problems, stores, backups, sleeping, trouble }) {
+    all = backups;
+    verify.hidden = backups.length + sleeping.length === 0;
     return [
-      ...notices,
-      backupsCard(result, mayChange),
-      sleeping.length > 0 && sleepingCard(sleeping, mayChange),
+      problems.map(problemNotice),
+      trouble
+        ? failure(trouble)
+        : backupsCard(backups.length > 0 ? count(backups.length, "backup") : "No backups yet", backups),
+      stores.length > 0 && storesCard(stores),
+      sleeping.length > 0 && sleepingCard("Sleeping collections", sleeping),
     ];
-  } catch (error) {
-    if (notices.length === 0) throw error;
-    return [...notices, failure(error)];
   }
+  return live({ signal, everyMs: EVERY_MS, load: () => load(signal), draw });
 }

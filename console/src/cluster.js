@@ -1,50 +1,46 @@
 // The nodes with their shards as a picture, and the moves of shards between them.
-import { ApiError, call, path } from "./api.js";
-import { listCollections } from "./collections.js";
+import { call } from "./api.js";
 import { colour, h } from "./dom.js";
-import { bytes, count, plain } from "./format.js";
-import { live } from "./live.js";
-import { refresh } from "./route.js";
+import { byName, bytes, count, plain } from "./format.js";
+import { live, lookAgain } from "./live.js";
 import { badge, button, card, dialog, field, meter, notice, select, table } from "./widgets.js";
 
-/** Each collection costs a request, so only the first ones and the chosen one are drawn. */
+/** The picture has the first collections, and the chosen one. */
 const COLLECTIONS_MAX = 24;
 
 /**
  * @typedef {{ collection: string, shard: number, node: string, state: string }} Replica
- * @typedef {{ shard_id: number, peer_id?: PointId, state: string }} Placement
+ * @typedef {{ shards: { id: number, replicas: { peer_id: PointId, state: string }[] }[] }} Topology
  */
 
 /**
- * @param {string} collection
- * @param {ClusterNode[]} nodes
- * @param {AbortSignal} signal
- * @returns {Promise<Replica[]>}
+ * The topology comes from the catalog, so a look neither waits for a shard nor keeps a collection awake.
+ * @param {View} view
  */
-async function loadReplicas(collection, nodes, signal) {
-  try {
-    /** @type {{ peer_id: PointId, local_shards: Placement[], remote_shards: Placement[] }} */
-    const found = await call("GET", path`/collections/${collection}/cluster`, { signal });
-    return [...found.local_shards, ...found.remote_shards].map(
-      ({ shard_id, peer_id = found.peer_id, state }) => {
-        const node = nodes.find(({ id }) => plain(id) === plain(peer_id))?.name ?? "";
-        return { collection, shard: shard_id, node, state };
-      },
-    );
-  } catch (error) {
-    if (error instanceof ApiError && error.status === 404) return []; // It was deleted meanwhile.
-    throw error;
-  }
-}
-
-/** @param {View} view */
 async function load({ signal, params }) {
-  /** @type {Cluster} */
-  const cluster = await call("GET", "/v1/cluster", { signal });
-  const all = await listCollections(signal);
-  const drawn = all.filter((name, i) => i < COLLECTIONS_MAX || name === params.get("collection"));
-  const replicas = await Promise.all(drawn.map((name) => loadReplicas(name, cluster.nodes, signal)));
-  return { ...cluster, drawn, undrawn: all.length - drawn.length, replicas: replicas.flat() };
+  const [cluster, { collections }] = await Promise.all([
+    /** @type {Promise<Cluster>} */ (call("GET", "/v1/cluster", { signal })),
+    /** @type {Promise<{ collections: Record<string, Topology> }>} */ (
+      call("GET", "/cluster/telemetry", { signal })
+    ),
+  ]);
+  const nodes = new Map(cluster.nodes.map(({ id, name }) => [plain(id), name]));
+  const all = Object.keys(collections).filter((name) => collections[name].shards.length > 0);
+  const drawn = all
+    .sort(byName)
+    .filter((name, i) => i < COLLECTIONS_MAX || name === params.get("collection"));
+  /** @type {Replica[]} */
+  const replicas = drawn.flatMap((collection) =>
+    collections[collection].shards.flatMap(({ id: shard, replicas }) =>
+      replicas.map(({ peer_id, state }) => ({
+        collection,
+        shard,
+        node: nodes.get(plain(peer_id)) ?? "",
+        state,
+      })),
+    ),
+  );
+  return { ...cluster, drawn, undrawn: all.length - drawn.length, replicas };
 }
 
 /** @typedef {Awaited<ReturnType<typeof load>>} Picture */
@@ -62,7 +58,7 @@ function moveCells({ collection, shard, from, to, bytes: size }) {
 async function change(title, body) {
   /** @type {{ steps?: Move[], splits?: Split[] }} */
   const { steps = [], splits = [] } = await call("POST", "/v1/cluster", { body: { ...body, dry_run: true } });
-  const isDone = await dialog(
+  await dialog(
     { title, verb: "Go ahead", action: () => call("POST", "/v1/cluster", { body }) },
     steps.length > 0 && table(["Shard", "From", "To", "#Size"], steps.map(moveCells)),
     splits.map(({ collection, shard, parts, state }) =>
@@ -70,7 +66,7 @@ async function change(title, body) {
     ),
     h("p", {}, steps.length > 0 ? "Clients can read and write meanwhile." : "No shard has to move."),
   );
-  if (isDone) refresh();
+  lookAgain();
 }
 
 /**
@@ -106,7 +102,8 @@ function tile(replica, picture, mayChange) {
   const { collection, shard, node, state } = replica;
   const name = `${collection}/${shard}`;
   const move = picture.moving.find((each) => each.collection === collection && each.shard === shard);
-  const motion = move?.from === node ? "leaving" : move?.to === node ? "arriving" : state.toLowerCase();
+  const moves = state !== "Dead" && (move?.from === node ? "leaving" : move?.to === node && "arriving");
+  const motion = moves || state.toLowerCase();
   /** @param {boolean} isOn */
   const light = (isOn) => () => {
     for (const other of document.querySelectorAll(".tile")) {

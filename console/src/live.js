@@ -85,9 +85,14 @@ async function isMetered(caller) {
   );
 }
 
-/** A redraw would take the button from under a click, or the focus from the opener of a dialog. */
-function isUserBusy() {
-  return document.querySelector("dialog, button:active, a:active") !== null;
+/** A redraw would take the focus from the opener of the dialog. */
+function hasDialog() {
+  return document.querySelector("dialog") !== null;
+}
+
+/** A redraw would take the button from under a click. */
+async function clickEnded() {
+  while (document.querySelector("button:active, a:active")) await new Promise(requestAnimationFrame);
 }
 
 /**
@@ -108,14 +113,14 @@ export function watch({ signal, everyMs = EVERY_MS, caller }, look, onSpared) {
   async function tick() {
     if (signal.aborted) return;
     const began = performance.now();
-    if (!document.hidden && !isLost && !isUserBusy()) {
+    if (!document.hidden && !isLost && !hasDialog()) {
       if (isDue || !(await isMetered(caller))) await lookNow();
       else onSpared?.();
     }
     setTimeout(tick, Math.max(everyMs, REST_FACTOR * Math.min(performance.now() - began, PATIENCE_MS)));
   }
   async function lookNow() {
-    isDue = isUserBusy();
+    isDue = hasDialog();
     if (!isDue && !signal.aborted) await look();
   }
   occasions.addEventListener("look", lookNow, { signal });
@@ -150,6 +155,7 @@ export async function live({ load, draw, ...pace }) {
     const timer = setTimeout(slow, PATIENCE_MS);
     try {
       const data = await load();
+      await clickEnded();
       if (!isLast()) return;
       const text = JSON.stringify(data) ?? "";
       if (text !== shown) refill(content, draw(data));
@@ -167,7 +173,8 @@ export async function live({ load, draw, ...pace }) {
   }
   function offerUpdate() {
     const reason = `As of ${time(loadedAt)}. To spare your limits, this does not refresh by itself.`;
-    if (!state.hasChildNodes()) tell(h("div.row", {}, h("small", {}, reason), button("Refresh", update)));
+    if (!state.hasChildNodes() && content.hasChildNodes())
+      tell(h("div.row", {}, h("small", {}, reason), button("Refresh", update)));
   }
   await update();
   watch(pace, update, offerUpdate);

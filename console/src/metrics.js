@@ -1,12 +1,12 @@
 // Reads the server's metrics, which come in Prometheus' text format.
-import { send } from "./api.js";
+import { received, send } from "./api.js";
 
 /**
  * @param {AbortSignal} signal
  * @returns {Promise<Metric[]>}
  */
 export async function loadMetrics(signal) {
-  const text = await (await send("GET", "/metrics", { signal })).text();
+  const text = await received((await send("GET", "/metrics", { signal })).text());
   return [...text.matchAll(/^(\w+)(?:\{(.*)\})? (\S+)$/gm)].map(([, name, labels = "", value]) => {
     const pairs = [...labels.matchAll(/(\w+)="((?:[^"\\]|\\.)*)"/g)];
     const unescaped = pairs.map(([, key, quoted]) => [

@@ -83,15 +83,18 @@ function draw({ models, providers, metrics, fleet }) {
   ];
 }
 
-/** @param {View} view */
-export async function modelsTab({ caller, signal }) {
-  if (caller.role !== "tenant") return live({ signal, load: () => load(signal), draw });
-  /** @type {{ data: { id: string, kind: string, context_length?: number }[] }} */
-  const { data } = await call("GET", "/v1/models", { signal });
+/** @param {{ data: { id: string, kind: string, context_length?: number }[] }} reply */
+function drawOffered({ data }) {
   const rows = data.map(({ id, kind, context_length }) => [
     id,
     kind,
     context_length ? number(context_length) : "",
   ]);
   return rows.length > 0 ? card("Models", null, table(["Model", "Kind", "#Tokens"], rows)) : noModels();
+}
+
+/** @param {View} view */
+export function modelsTab({ caller, signal }) {
+  if (caller.role !== "tenant") return live({ signal, load: () => load(signal), draw });
+  return live({ signal, load: () => call("GET", "/v1/models", { signal }), draw: drawOffered });
 }

@@ -1,7 +1,7 @@
 // Finds documents by their names among all that the caller may read, and lets the user choose some as sources.
 import { call, path } from "./api.js";
 import { fill, h, icon } from "./dom.js";
-import { count } from "./format.js";
+import { byName, count } from "./format.js";
 import { button, dialog, failure } from "./widgets.js";
 
 /** So many documents are listed at a time. */
@@ -15,28 +15,27 @@ const TYPING_MS = 200;
 export const isSameDocument = (a, b) => a.document === b.document && a.tenant === b.tenant;
 
 /**
- * @param {string} collection
+ * @param {{ collection: { name: string }, signal: AbortSignal }} view
  * @param {object} request
- * @param {AbortSignal} signal
  * @returns {Promise<DocumentPage>}
  */
-function list(collection, request, signal) {
+export function listDocuments({ collection, signal }, request) {
   const body = { limit: PAGE, ...request };
-  return call("POST", path`/v1/collections/${collection}/documents/list`, { body, signal });
+  return call("POST", path`/v1/collections/${collection.name}/documents/list`, { body, signal });
 }
 
 /**
- * Lists the documents that have each of some words in their path, title or tenant.
- * @param {CollectionView} view
+ * Returns the filter for documents that have each of some words in their path, title or tenant. A file's
+ * name may have its accents as characters of their own, as on a Mac.
  * @param {string} words
- * @param {PointId} [offset]
  */
-export function listByName({ collection, signal }, words, offset) {
+export function nameFilter(words) {
   const must = words.match(/\S+/g)?.map((word) => {
     const glob = `**/*${word.replace(/[*?[\\{]/g, "\\$&")}*`;
-    return { should: ["document", "title", "tenant"].map((key) => ({ key, match: { glob } })) };
+    const spellings = [...new Set([glob.normalize("NFC"), glob.normalize("NFD")])].join("\n");
+    return { should: ["document", "title", "tenant"].map((key) => ({ key, match: { glob: spellings } })) };
   });
-  return list(collection.name, { filter: must && { must }, offset }, signal);
+  return must && { must };
 }
 
 /**
@@ -53,7 +52,7 @@ export async function findDocuments(collection, citations, signal) {
   /** @type {PointId | null | undefined} */
   let offset;
   while (any.length > 0 && offset !== null) {
-    const page = await list(collection, { filter, offset }, signal);
+    const page = await listDocuments({ collection: { name: collection }, signal }, { filter, offset });
     found.push(...page.documents);
     offset = page.next_offset;
   }
@@ -100,15 +99,20 @@ function nameChooser(view, chosen) {
   }
   async function search() {
     const words = input.value;
-    const content = await listByName(view, words).then(({ documents, next_offset }) => {
-      const ids = documents.map(({ id }) => id);
-      const folders = ids.flatMap((id) => [...id.matchAll(/\//g)].map(({ index }) => id.slice(0, index + 1)));
-      return [
-        [...new Set([...chosen, ...folders.sort(), ...ids.sort()])].map(choice),
-        ids.length === 0 && h("p.hint", {}, "No document has that name."),
-        next_offset !== null && h("p.hint", {}, "There are more. Type a part of a name to find them."),
-      ];
-    }, failure);
+    const content = await listDocuments(view, { filter: nameFilter(words), order_by: "name" }).then(
+      ({ documents, next_offset }) => {
+        const ids = documents.map(({ id }) => id);
+        const folders = ids.flatMap((id) =>
+          [...id.matchAll(/\//g)].map(({ index }) => id.slice(0, index + 1)),
+        );
+        return [
+          [...new Set([...chosen, ...folders.sort(byName), ...ids])].map(choice),
+          ids.length === 0 && h("p.hint", {}, "No document has that name."),
+          next_offset !== null && h("p.hint", {}, "There are more. Type a part of a name to find them."),
+        ];
+      },
+      failure,
+    );
     if (words === input.value) fill(names, content);
   }
   search();

@@ -5,6 +5,7 @@ import { h } from "./dom.js";
 import { limitsTab } from "./limits.js";
 import { modelsTab } from "./models.js";
 import { overviewTab } from "./overview.js";
+import { publicationsTab } from "./publications.js";
 import { link } from "./route.js";
 import { sourcesTab } from "./sources.js";
 import { ownKeyTab, tenantsTab } from "./tenants.js";
@@ -21,6 +22,7 @@ const OF_OPERATOR = {
   tenants: ["Tenants", tenantsTab],
   limits: ["Limits", limitsTab],
   backups: ["Backups", backupsTab],
+  publications: ["Publications", publicationsTab],
 };
 
 /** @type {Tabs} */

@@ -2,11 +2,13 @@
 import { call } from "./api.js";
 import { chart } from "./chart.js";
 import { h } from "./dom.js";
-import { count, duration, number, percent } from "./format.js";
+import { byName, count, duration, number, percent } from "./format.js";
+import { tableCard } from "./lists.js";
 import { live } from "./live.js";
 import { histogram, loadMetrics, observations, quantile, since, total } from "./metrics.js";
 import { problemNotice } from "./problems.js";
 import { link } from "./route.js";
+import { cacheCard } from "./stores.js";
 import { badge, card, meter, table } from "./widgets.js";
 
 /** @import { Histogram } from "./metrics.js" */
@@ -84,13 +86,13 @@ function recallOf(metrics, collection) {
  * @param {Status["problems"]} problems
  */
 function collectionRow(
-  { name, status, points, shards_asked, shards_answered, shards_short_of_copies },
+  { name, status, points, asleep, trouble, shards_asked, shards_answered, shards_short_of_copies },
   metrics,
   problems,
 ) {
   /** @type {Record<typeof status, [Tone, string]>} */
   const states = {
-    green: ["good", "Ready"],
+    green: asleep ? ["plain", "Asleep"] : ["good", "Ready"],
     yellow: ["warn", problems.some(({ collection }) => collection === name) ? "Degraded" : "Indexing"],
     grey: ["plain", "Waits for indexing"],
     red: ["bad", "Failing"],
@@ -105,9 +107,10 @@ function collectionRow(
       badge(...states[status]),
       shards_short_of_copies > 0 &&
         badge("warn", `${count(shards_short_of_copies, "shard")} under-replicated`),
+      trouble && h("small.line", {}, trouble),
     ],
     number(points),
-    `${shards_answered} of ${shards_asked}`,
+    asleep ? "–" : `${shards_answered} of ${shards_asked}`,
     sampled > 0
       ? h(
           "span.row",
@@ -121,8 +124,13 @@ function collectionRow(
   ];
 }
 
-/** @param {Awaited<ReturnType<typeof load>>} data */
-function draw({ status, metrics, latencies }) {
+/** @typedef {Awaited<ReturnType<typeof load>>} Look */
+
+/**
+ * @param {Look} look
+ * @param {Child} collections their card
+ */
+function draw({ status, metrics, latencies }, collections) {
   const up = status.nodes.filter(({ state }) => state !== "away" && state !== "lost").length;
   const points = status.collections.reduce((sum, collection) => sum + collection.points, 0);
   const recall = recallOf(metrics);
@@ -132,9 +140,6 @@ function draw({ status, metrics, latencies }) {
     number(observations(latencies[i])),
     ...[0.5, 0.95, 0.99].map((share) => latency(quantile(latencies[i], share))),
   ]);
-  const collections = status.collections.map((collection) =>
-    collectionRow(collection, metrics, status.problems),
-  );
   return [
     ...status.problems.map(problemNotice),
     h(
@@ -171,13 +176,8 @@ function draw({ status, metrics, latencies }) {
         ),
       ),
     ),
-    card(
-      "Collections",
-      null,
-      collections.length > 0
-        ? table(["Name", "State", "#Points", "#Shards answering", "Live recall"], collections)
-        : h("p.hint", {}, "There is no collection yet."),
-    ),
+    collections,
+    status.store_cache && cacheCard(status.store_cache),
     card(
       "Since this process started",
       badge(failed > 0 ? "bad" : "plain", count(failed, "server error")),
@@ -193,5 +193,20 @@ function draw({ status, metrics, latencies }) {
 
 /** @param {View} view */
 export function overviewTab({ signal }) {
-  return live({ signal, everyMs: EVERY_MS, load: () => load(signal), draw });
+  /** @type {Look} */
+  let shown;
+  const collectionsCard = tableCard({
+    noun: "collection",
+    columns: ["Name", "State", "#Points", "#Shards answering", "Live recall"],
+    textOf: (/** @type {Status["collections"][number]} */ { name }) => name,
+    row: (collection) => collectionRow(collection, shown.metrics, shown.status.problems),
+    none: h("p.hint", {}, "There is no collection yet."),
+  });
+  /** @param {Look} look */
+  function drawAll(look) {
+    shown = look;
+    const collections = look.status.collections.toSorted((a, b) => byName(a.name, b.name));
+    return draw(look, collectionsCard("Collections", collections));
+  }
+  return live({ signal, everyMs: EVERY_MS, load: () => load(signal), draw: drawAll });
 }

@@ -1,7 +1,8 @@
 // Browses the points of a collection with their payloads and vectors.
 import { call, parseJson, path } from "./api.js";
 import { fill, h, svg } from "./dom.js";
-import { count, plain } from "./format.js";
+import { count, date, plain } from "./format.js";
+import { livePages } from "./lists.js";
 import { amended } from "./route.js";
 import { badge, button, empty, jsonView, later, notice } from "./widgets.js";
 
@@ -85,6 +86,7 @@ export function pointView(point, { collection }, open) {
         {},
         h("code", {}, plain(point.id)),
         point.score ? badge("plain", point.score.toFixed(3)) : null,
+        typeof payload._expires_at === "string" && badge("warn", `Expires ${date(payload._expires_at)}`),
       ),
       h(
         "div.row",
@@ -112,24 +114,31 @@ export function noPoints({ filter, collection }) {
 }
 
 /**
+ * A point that has not changed keeps its element, and so stays unfolded.
  * @param {SearchView} view
  * @param {(citation: Citation) => void} open
- * @param {PointId} [offset]
- * @returns {Promise<Child>}
  */
-async function pageOfPoints(view, open, offset) {
-  const body = { filter: view.filter, offset, limit: PAGE, with_payload: true, with_vector: true };
-  const target = path`/collections/${view.collection.name}/points/scroll`;
-  /** @type {{ points: Point[], next_page_offset: PointId | null }} */
-  const { points, next_page_offset: next } = await call("POST", target, { body, signal: view.signal });
-  if (points.length === 0 && offset === undefined) return noPoints(view);
-  const rest = h("div.stack", { tabindex: -1 });
-  async function showMore() {
-    fill(rest, await pageOfPoints(view, open, next ?? undefined));
-    rest.focus({ preventScroll: true });
+function allPoints(view, open) {
+  const { caller, collection, filter, signal } = view;
+  const target = path`/collections/${collection.name}/points/scroll`;
+  /** @type {Map<string, HTMLElement>} */
+  let drawn = new Map();
+  /** @param {PointId} [offset] */
+  async function load(offset) {
+    const body = { filter, offset, limit: PAGE, with_payload: true, with_vector: true };
+    /** @type {{ points: Point[], next_page_offset: PointId | null }} */
+    const { points, next_page_offset } = await call("POST", target, { body, signal });
+    return { entries: points, next: next_page_offset };
   }
-  fill(rest, next !== null && button("Show more", showMore));
-  return [points.map((point) => pointView(point, view, open)), rest];
+  return livePages({ caller, signal, size: PAGE }, load, ({ entries }, pager) => {
+    drawn = new Map(
+      entries.map((point) => {
+        const text = JSON.stringify(point);
+        return [text, drawn.get(text) ?? pointView(point, view, open)];
+      }),
+    );
+    return entries.length > 0 ? [pager, [...drawn.values()]] : noPoints(view);
+  });
 }
 
 /**
@@ -158,5 +167,5 @@ async function similarPoints(view, open, near) {
  */
 export function pointsTab(view, open) {
   const near = view.params.get("near");
-  return later(near ? similarPoints(view, open, near) : pageOfPoints(view, open), "Loading points");
+  return later(near ? similarPoints(view, open, near) : allPoints(view, open), "Loading points");
 }

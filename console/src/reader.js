@@ -1,9 +1,10 @@
 // The reader beside a screen: a document's blocks, or the pages of its PDF file, with a cited
 // place marked.
-import { call, path, send, tenantQuery } from "./api.js";
+import { ApiError, call, path, received, send, tenantQuery } from "./api.js";
 import { blocksView, overlaps, readBlocks } from "./blocks.js";
 import { fill, h } from "./dom.js";
 import { bytes, count, date, readersOf } from "./format.js";
+import { live } from "./live.js";
 import { closeOnBack } from "./route.js";
 import { button, download, failure, iconButton, later, notice, waiting } from "./widgets.js";
 
@@ -96,7 +97,7 @@ function pagesView(reading, pages) {
   /** @param {number} page */
   async function show(page) {
     const target = path`/v1/collections/${collection}/files/${id}/pages/${page}` + tenantQuery(citation);
-    const src = URL.createObjectURL(await (await send("GET", target, { signal })).blob());
+    const src = URL.createObjectURL(await received((await send("GET", target, { signal })).blob()));
     const picture = h("img", { src, alt: `Page ${page} of ${id}` });
     await picture.decode().finally(() => URL.revokeObjectURL(src));
     current = page;
@@ -114,18 +115,17 @@ function pagesView(reading, pages) {
 
 /**
  * @param {Reading} asked
+ * @param {DocumentInfo} info
  * @param {HTMLElement} tools the place for the document's buttons
  */
-async function documentView(asked, tools) {
+function documentView(asked, info, tools) {
   const { collection, citation, signal } = asked;
   const { document, tenant } = citation;
-  const target = path`/v1/collections/${collection}/documents/show` + tenantQuery(citation);
-  /** @type {DocumentInfo} */
-  const info = await call("POST", target, { body: { document, limit: 1 }, signal });
-  const { pages, chunks, size, stored, file, hash, readers, warnings = [] } = info;
+  const { pages, chunks, size, stored, expires_at, file, hash, readers, warnings = [] } = info;
   const hasChanged = citation.hash !== undefined && citation.hash !== hash;
   const reading = hasChanged ? { ...asked, citation: { document, tenant } } : asked;
-  if (hasChanged) warnings.push("The document has changed since this answer, so nothing is marked.");
+  if (hasChanged)
+    warnings.push("The document has changed since this passage was found, so nothing is marked.");
   else if (citation.truncated) warnings.push("The calculation took more rows than can be marked.");
   const body = h("div.stack");
   const views = {
@@ -141,7 +141,7 @@ async function documentView(asked, tools) {
   async function save() {
     const target = path`/v1/collections/${collection}/files/${citation.document}` + tenantQuery(citation);
     const response = await send("GET", target, { signal });
-    download(citation.document.split("/").at(-1) ?? "", await response.blob());
+    download(citation.document.split("/").at(-1) ?? "", await received(response.blob()));
   }
   const switches = /** @type {const} */ (["Pages", "Text"]).map((name) => button(name, () => choose(name)));
   fill(
@@ -155,6 +155,7 @@ async function documentView(asked, tools) {
     chunks && count(chunks, "passage"),
     size && bytes(size),
     date(stored),
+    expires_at && `Expires ${date(expires_at)}`,
     readers && readersOf(readers),
   ];
   return [
@@ -165,13 +166,48 @@ async function documentView(asked, tools) {
 }
 
 /**
+ * Shows a document as it is now, also when it is replaced or deleted while it is open.
+ * @param {Reading} reading
+ * @param {Caller} caller
+ * @param {HTMLElement} tools
+ */
+function liveDocument(reading, caller, tools) {
+  const { collection, signal } = reading;
+  const citation = { ...reading.citation };
+  const target = path`/v1/collections/${collection}/documents/show` + tenantQuery(citation);
+  /** @returns {Promise<DocumentInfo | null>} */
+  function load() {
+    return call("POST", target, { body: { document: citation.document, limit: 1 }, signal }).catch(
+      (error) => {
+        if (error instanceof ApiError && error.status === 404) return null;
+        throw error;
+      },
+    );
+  }
+  /** @param {DocumentInfo | null} info */
+  function draw(info) {
+    if (!info) {
+      fill(tools);
+      return notice(
+        "warn",
+        "This document is gone: it was deleted, has expired, or is no longer yours to read.",
+      );
+    }
+    // A place holds only in the text in which it was found.
+    if (citation.end !== undefined) citation.hash ??= info.hash;
+    return documentView({ ...reading, citation }, info, tools);
+  }
+  return live({ caller, signal, load, draw });
+}
+
+/**
  * Puts a panel beside a screen's content, or over it on a narrow screen, where Back closes it. Escape closes
  * the panel too, and the focus goes back to where it was.
  * @param {CollectionView} view
  * @param {HTMLElement} content
  * @param {() => void} [onClose]
  */
-export function splitWithReader({ collection, signal }, content, onClose) {
+export function splitWithReader({ caller, collection, signal }, content, onClose) {
   const panel = h("aside.reader", { hidden: true, tabindex: -1, "aria-label": "Document" });
   let opened = new AbortController();
   /** @type {Element | null} */
@@ -206,7 +242,7 @@ export function splitWithReader({ collection, signal }, content, onClose) {
         tools,
         iconButton("close", "Close", close),
       ),
-      later(documentView(reading, tools), "Opening"),
+      later(liveDocument(reading, caller, tools), "Opening"),
     );
     panel.hidden = false;
     panel.focus();

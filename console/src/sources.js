@@ -1,7 +1,8 @@
 // The sources that keep collections in step: all about them for the operator, and a note for other readers.
 import { call, path } from "./api.js";
 import { h } from "./dom.js";
-import { count, date, number } from "./format.js";
+import { byName, count, date, number } from "./format.js";
+import { searchableList } from "./lists.js";
 import { live } from "./live.js";
 import { badge, button, card, empty, meter, notice, table } from "./widgets.js";
 
@@ -44,29 +45,27 @@ function sourceCard(source, caller) {
 /** @param {View} view */
 export function sourcesTab({ caller, signal }) {
   const command = h("code", {}, "shoal source add COLLECTION ADDRESS");
+  const nameOf = (/** @type {Source} */ { collection, name }) => `${collection}: ${name}`;
+  const list = searchableList({
+    noun: "source",
+    textOf: (/** @type {Source} */ source) => `${nameOf(source)} ${source.settings.address}`,
+    draw: (sources) => sources.map((source) => sourceCard(source, caller)),
+  });
   /** @param {{ sources: Source[] }} reply */
-  const draw = ({ sources }) =>
-    sources.length > 0
-      ? sources.map((source) => sourceCard(source, caller))
-      : empty("folder", "No sources yet", [
-          command,
-          " keeps a collection in sync with a folder or a bucket.",
-        ]);
+  function draw({ sources }) {
+    list.show(sources.sort((a, b) => byName(nameOf(a), nameOf(b))));
+    const how = [command, " keeps a collection in sync with a folder or a bucket."];
+    return sources.length > 0 ? [list.input, list.rows] : empty("folder", "No sources yet", how);
+  }
   return live({ signal, load: () => call("GET", "/v1/sources", { signal }), draw });
 }
 
 /**
- * Tells that a collection's source is behind or away, until that ends.
+ * Tells when a collection's source is behind or away.
  * @param {CollectionView} view
  */
 export function syncNote({ caller, collection, signal }) {
-  const ended = new AbortController();
-  async function load() {
-    /** @type {{ note?: string }} */
-    const { note } = await call("GET", path`/v1/collections/${collection.name}/sync`, { signal });
-    if (!note) ended.abort();
-    return note;
-  }
-  const draw = (note = "") => Boolean(note) && notice("warn", note);
-  return live({ signal: AbortSignal.any([signal, ended.signal]), caller, load, draw });
+  const target = path`/v1/collections/${collection.name}/sync`;
+  const draw = (/** @type {{ note?: string }} */ { note }) => note && notice("warn", note);
+  return live({ signal, caller, load: () => call("GET", target, { signal }), draw });
 }

@@ -1,8 +1,9 @@
 // Tenants and their keys: for the operator all of them, and for a tenant what its own key may do.
-import { call, path, send } from "./api.js";
+import { call, path, wholeReply } from "./api.js";
 import { fill, h, icon } from "./dom.js";
-import { count, date } from "./format.js";
-import { refresh } from "./route.js";
+import { byName, count, date } from "./format.js";
+import { searchableList } from "./lists.js";
+import { live, lookAgain } from "./live.js";
 import {
   badge,
   button,
@@ -19,8 +20,12 @@ import {
 
 const RULES = "search=requests:100/s; plan=tokens:1000000/month";
 const DAY_S = 86_400;
+const TENANTS_PER_REQUEST = 1000;
 
-/** @param {Tenant} [tenant] a new one by default */
+/**
+ * @param {Tenant} [tenant] a new one by default
+ * @returns {Promise<string | false>} its name, if it was saved
+ */
 async function editTenant(tenant) {
   const name = h("input", { required: true, value: tenant?.name, autocapitalize: "none" });
   const limits = h("input", { value: tenant?.limits, placeholder: RULES });
@@ -29,8 +34,13 @@ async function editTenant(tenant) {
   const inherits = h("input", { type: "checkbox" });
   function action() {
     const inherit = inherits.checked || undefined;
-    const body = { limits: limits.value, weight: weight.valueAsNumber, parent: parent.value, inherit };
-    return call(tenant ? "PATCH" : "PUT", path`/v1/tenants/${name.value}`, { body });
+    const given = { limits: limits.value, weight: weight.valueAsNumber, parent: parent.value.trim() };
+    const target = path`/v1/tenants/${tenant?.name ?? name.value.trim()}`;
+    if (!tenant) return call("PUT", target, { body: { ...given, inherit } });
+    // Only changes are sent, so those that somebody else has made meanwhile stay.
+    const before = new Map(Object.entries(tenant));
+    const changes = Object.entries(given).filter(([key, value]) => value !== (before.get(key) ?? ""));
+    return changes.length > 0 && call("PATCH", target, { body: Object.fromEntries(changes) });
   }
   const isDone = await dialog(
     { title: tenant ? `Change ${tenant.name}` : "New tenant", verb: tenant ? "Save" : "Create", action },
@@ -40,7 +50,8 @@ async function editTenant(tenant) {
     field("Parent", parent, "Optional: a tenant whose limits its children share."),
     !tenant && h("label.check", {}, inherits, "It inherits what a deleted tenant has left."),
   );
-  if (isDone) refresh();
+  lookAgain();
+  return isDone && name.value.trim();
 }
 
 /**
@@ -60,7 +71,7 @@ async function issueKey(target, body) {
       h("code", {}, key),
       copyButton("Copy the key", () => key),
     ),
-  ).then(refresh);
+  ).then(lookAgain);
 }
 
 /** @param {Tenant} tenant */
@@ -104,7 +115,7 @@ async function deleteTenant(name) {
   const target = path`/v1/tenants/${name}`;
   async function action() {
     if (!withData.checked) return call("DELETE", target);
-    const { result, warning } = await (await send("POST", `${target}/erase`)).json();
+    const { result, warning } = await wholeReply("POST", `${target}/erase`);
     toast(warning ? "bad" : "good", [`Deleted ${count(result.points, "point")}.`, warning].join(" "));
   }
   await dialog(
@@ -112,7 +123,7 @@ async function deleteTenant(name) {
     h("p", {}, "Its keys stop working at once."),
     h("label.check", {}, withData, "Also delete its documents and points in all collections."),
   );
-  refresh();
+  lookAgain();
 }
 
 /**
@@ -130,8 +141,8 @@ function keyRow(tenant, { id, access, collections, all_points, limits, expires }
   async function revoke() {
     const action = () => call("DELETE", target);
     const text = h("p", {}, "The key stops working at once.");
-    if (await dialog({ title: `Revoke ${tenant}/${id}?`, verb: "Revoke", danger: true, action }, text))
-      refresh();
+    await dialog({ title: `Revoke ${tenant}/${id}?`, verb: "Revoke", danger: true, action }, text);
+    lookAgain();
   }
   return [
     h("code", {}, id),
@@ -175,43 +186,69 @@ function tenantView(tenant, mayChange) {
   );
 }
 
-/**
- * @param {View} view
- * @param {string} offset
- * @returns {Promise<Child[]>}
- */
-async function pageOfTenants(view, offset) {
-  const target = offset ? path`/v1/tenants?offset=${offset}` : "/v1/tenants";
-  /** @type {{ tenants: Tenant[], next_offset: string | null }} */
-  const { tenants, next_offset: next } = await call("GET", target, { signal: view.signal });
-  const views = tenants.map((tenant) => tenantView(tenant, view.caller.role === "operator"));
-  if (next === null) return views;
-  const rest = h("div.stack");
-  rest.append(button("Show more", async () => fill(rest, await pageOfTenants(view, next))));
-  return [...views, rest];
+/** @param {AbortSignal} signal */
+async function loadTenants(signal) {
+  /** @type {Tenant[]} */
+  const all = [];
+  /** @type {string | null} */
+  let offset = "";
+  while (offset !== null) {
+    const query = new URLSearchParams({ limit: String(TENANTS_PER_REQUEST), ...(offset && { offset }) });
+    /** @type {{ tenants: Tenant[], next_offset: string | null }} */
+    const page = await call("GET", `/v1/tenants?${query}`, { signal });
+    all.push(...page.tenants);
+    offset = page.next_offset;
+  }
+  return all.sort((a, b) => byName(a.name, b.name));
 }
 
 /** @param {View} view */
-export async function tenantsTab(view) {
-  const tenants = await pageOfTenants(view, "");
-  const add =
-    view.caller.role === "operator" &&
-    button([icon("plus"), "New tenant"], () => editTenant(), { class: "primary" });
-  if (tenants.length > 0) return [h("div.row", {}, add), tenants];
-  return empty(
-    "key",
-    "No tenants yet",
-    "A tenant is a customer or team with keys, limits and documents of its own.",
-    add,
-  );
+export async function tenantsTab({ caller, signal }) {
+  const mayChange = caller.role === "operator";
+  const list = searchableList({
+    noun: "tenant",
+    textOf: (/** @type {Tenant} */ { name, parent, keys }) =>
+      [name, parent, ...keys.map(({ id }) => id)].join(" "),
+    draw: (tenants) => tenants.map((tenant) => tenantView(tenant, mayChange)),
+  });
+  async function create() {
+    const made = await editTenant();
+    if (!made) return;
+    await element.update();
+    list.reveal(({ name }) => name === made);
+    [...list.rows.querySelectorAll("h2")]
+      .find((title) => title.textContent === made)
+      ?.scrollIntoView({ block: "center" });
+  }
+  const add = mayChange && button([icon("plus"), "New tenant"], create, { class: "primary" });
+  const total = h("h2");
+  const tools = h("div.row");
+  const header = h("div.heading", {}, total, tools);
+  /** @param {Tenant[]} tenants */
+  function draw(tenants) {
+    if (tenants.length === 0) {
+      const text = "A tenant is a customer or team with keys, limits and documents of its own.";
+      return empty("key", "No tenants yet", text, add);
+    }
+    list.show(tenants);
+    fill(total, count(tenants.length, "tenant"));
+    fill(tools, list.input, add);
+    return [header, list.rows];
+  }
+  const element = await live({ signal, load: () => loadTenants(signal), draw });
+  return element;
 }
 
 /** @param {View} view */
-export async function ownKeyTab({ caller }) {
-  const rows = caller.grants.map(({ collections, access, all_points }) => [
-    collections === "*" ? "all" : collections,
-    access,
-    all_points ? "all" : "only your own",
-  ]);
-  return card(caller.name, null, table(["Collections", "Access", "Documents and points"], rows));
+export function ownKeyTab({ signal }) {
+  /** @param {Caller} caller */
+  function draw({ name, grants }) {
+    const rows = grants.map(({ collections, access, all_points }) => [
+      collections === "*" ? "all" : collections,
+      access,
+      all_points ? "all" : "only your own",
+    ]);
+    return card(name, null, table(["Collections", "Access", "Documents and points"], rows));
+  }
+  return live({ signal, load: () => call("GET", "/v1/caller", { signal }), draw });
 }

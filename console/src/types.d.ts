@@ -189,6 +189,9 @@ interface DocumentInfo {
   pages?: number;
   size?: number;
   stored?: string;
+  updated?: string;
+  expires_at?: string;
+  version: number;
   chunks?: number;
   whole?: boolean;
   hash?: string;
@@ -308,7 +311,11 @@ interface Status {
     shards_asked: number;
     shards_answered: number;
     shards_short_of_copies: number;
+    asleep?: boolean;
+    trouble?: string;
   }[];
+  backups: BackupStore[];
+  store_cache?: StoreCache;
   problems: {
     kind: string;
     severity: "warning" | "error";
@@ -415,10 +422,34 @@ interface Backup {
 
 interface VerifyReport {
   sound: boolean;
+  parts: number;
   bytes: number;
   repaired: number;
+  damaged: { backup: string; collection: string | null; reason: string }[];
   faults: string[];
 }
+
+interface RestoreReport extends Record<"aliases" | "tenants" | "shards_short_of_copies", number> {
+  collections: string[];
+  asleep: string[];
+  revived_keys: { tenant: string; id: string }[];
+  notes: string[];
+}
+
+interface BackupStore {
+  store?: string;
+  gateway?: string;
+  zone?: string;
+  state: "ok" | "none" | "warning" | "incomplete" | "late" | "failed";
+  last_backup?: string;
+  oldest_check?: string;
+  trouble?: string;
+}
+
+type StoreCache = Record<
+  "limit_bytes" | "block_bytes" | "copy_bytes" | "hits" | "misses" | "requests" | "fetched_bytes",
+  number
+>;
 
 interface SleepingSnapshot {
   name: string;
