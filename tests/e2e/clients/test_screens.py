@@ -158,7 +158,7 @@ def test_an_empty_open_server_says_what_to_do(tmp_path: pathlib.Path, visit: Vis
         for tab, text in {"Cluster": "To add a node", "Models": "No model is loaded",
                           "Sources": "No sources yet",
                           "Tenants": "No tenants yet", "Limits": "No limit is in use",
-                          "Backups": "No backups yet"}.items():
+                          "Backups": "No backups yet", "Publications": "Nothing is published"}.items():
             follow(page, tab)
             expect(page.get_by_text(text)).to_be_visible()
         page.close()
@@ -374,9 +374,9 @@ def test_words_vectors_and_the_reranker_stand_side_by_side(server: Shoald, visit
 
 def test_points_keep_ids_that_a_double_cannot_hold(server: Shoald, visit: Visit) -> None:
     page = visit(server, "collection=shop&screen=search")
-    button(page, "Show more").click()
+    button(page, "Next entries").click()
     ids = page.locator(".point > header code")
-    expect(ids).to_have_text([str(FIRST_ID + i) for i in range(40)])
+    expect(ids).to_have_text([str(FIRST_ID + i) for i in range(20, 40)])
     add_filter(page, "price", "is at least", "80")
     expect(ids).to_have_text([str(FIRST_ID + i) for i in range(80, 90)])
     page.get_by_text("Payload and vectors").first.click()
@@ -665,7 +665,8 @@ VIEWS = ["collection=notes", "collection=notes&screen=documents",
          "collection=notes&screen=search&q=kettle&tab=compare", "screen=operate&tab=sources",
          "collection=shop&screen=search&tab=map", "screen=api&operation=query_points",
          *(f"screen=operate&tab={tab}"
-           for tab in ("overview", "cluster", "models", "tenants", "limits", "backups"))]
+           for tab in ("overview", "cluster", "models", "tenants", "limits", "backups",
+                       "publications"))]
 
 
 @pytest.mark.parametrize("options", [{"color_scheme": "light"}, {"color_scheme": "dark"},
