@@ -17,6 +17,10 @@
 #define SCAN_HEADS 256                 /* of one read */
 #define BYTE_STEPS 4                   /* the cost of reading a byte of a head (base/work.h) */
 
+/* Unicode's block of combining diacritical marks. */
+#define ACCENT_FIRST 0x300
+#define ACCENT_LAST 0x36F
+
 /* --- places ----------------------------------------------------------------------------------- */
 
 enum place_kind { PLACE_NUMBER, PLACE_TEXT, PLACE_NONE };
@@ -57,10 +61,19 @@ static struct slice take_number(struct slice *text)
     return digits;
 }
 
+/* Takes a character with the accents that follow it as characters of their own, as in a Mac's names
+ * of files, and returns it folded. */
 static uint32_t take_letter(struct slice *text)
 {
     const struct utf8_step step = utf8_step(text->data, text->len);
     *text = line_from(*text, step.len);
+    while (text->len > 0) {
+        const struct utf8_step next = utf8_step(text->data, text->len);
+        if (next.kind != UTF8_CHAR || next.code < ACCENT_FIRST || next.code > ACCENT_LAST) {
+            break;
+        }
+        *text = line_from(*text, next.len);
+    }
     return step.kind == UTF8_CHAR ? utf8_fold(step.code) : UINT32_MAX;
 }
 

@@ -138,7 +138,7 @@ def paged(docs: Any, size: int, **order: Any) -> list[str]:
 
 def test_names_are_ordered_as_people_read_them(rig: Rig) -> None:
     docs = rig.new(shards=2)
-    names = ["2", "10", "a", "a 1", "A 02", "a 10", "ab", "Äc", "B", "é", "z"]
+    names = ["2", "10", "a", "a 1", "A 02", "a 10", "ab", "Äc", "A\u0308d", "ae", "B", "é", "z"]
     docs.add(["Bees."] * len(names), ids=sorted(names))
     assert paged(docs, 3, order_by="name") == names
     assert paged(docs, 4, order_by="name", descending=True) == names[::-1]
