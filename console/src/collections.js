@@ -48,6 +48,9 @@ export async function listCollections(signal) {
  * @property {{ embedder?: string, params: { vectors?: VectorSettings | Record<string, VectorSettings> } }} config
  */
 
+/** It emits "loaded" with each collection that is loaded, as the shell does again and again for the shown one. */
+export const collectionEvents = new EventTarget();
+
 /**
  * @param {string} name
  * @param {AbortSignal} signal
@@ -65,7 +68,7 @@ export async function loadCollection(name, signal) {
   const spaces = /** @type {Record<string, VectorSettings>} */ (
     "size" in vectors && typeof vectors.size === "number" ? { "": vectors } : vectors
   );
-  return {
+  const detail = {
     name,
     created: created_at,
     points: points_count,
@@ -73,6 +76,8 @@ export async function loadCollection(name, signal) {
     vectors: Object.keys(spaces).filter((space) => !spaces[space].multivector_config),
     fields: Object.fromEntries(Object.entries(payload_schema).map(([key, index]) => [key, index.data_type])),
   };
+  collectionEvents.dispatchEvent(new CustomEvent("loaded", { detail }));
+  return detail;
 }
 
 export async function createCollection() {

@@ -1,6 +1,6 @@
 // The screen Search: a list of results and three ways to inspect a collection, under one filter.
 
-import { onlyReads } from "./collections.js";
+import { collectionEvents, onlyReads } from "./collections.js";
 import { compareTab } from "./compare.js";
 import { fill, h } from "./dom.js";
 import { filterBar, parseFilter } from "./filter.js";
@@ -9,10 +9,15 @@ import { mapTab } from "./map.js";
 import { pointsTab } from "./points.js";
 import { splitWithReader } from "./reader.js";
 import { resultsTab } from "./results.js";
-import { amended } from "./route.js";
-import { heading, tabs } from "./widgets.js";
+import { amended, refresh } from "./route.js";
+import { button, heading, notice, tabs } from "./widgets.js";
 
 const TABS = { results: "Results", compare: "Compare", points: "Points", map: "Map" };
+
+/** @param {Collection} collection */
+function sizeOf({ points, embedder }) {
+  return [count(points, "point"), embedder && ` · ${embedder}`];
+}
 
 /** @param {CollectionView} view */
 export function searchScreen(view) {
@@ -25,16 +30,27 @@ export function searchScreen(view) {
   const content = h("div.page");
   const split = splitWithReader(view, content);
   const isPlain = tab === "results" && onlyReads(view.caller) && !text;
-  const size = h(
-    "small",
-    {},
-    count(collection.points, "point"),
-    collection.embedder && ` · ${collection.embedder}`,
+  const size = h("small", {}, sizeOf(collection));
+  // The list of points follows the server. A result or a map is not redrawn while somebody reads it.
+  const isOfOneMoment = tab === "map" || params.has(tab === "points" ? "near" : "q");
+  const changed = notice(
+    "warn",
+    "The collection has changed since this was loaded. ",
+    button("Refresh", refresh),
   );
+  changed.hidden = true;
+  /** @param {Event} event */
+  function follow(event) {
+    if (!(event instanceof CustomEvent)) return;
+    fill(size, sizeOf(event.detail));
+    changed.hidden &&= !isOfOneMoment || event.detail.points === collection.points;
+  }
+  collectionEvents.addEventListener("loaded", follow, { signal: view.signal });
   // The links have no query, which would be that of this moment. The next tab takes it from the draft.
   fill(
     content,
     heading("Search", !isPlain && size),
+    changed,
     !isPlain && [
       tabs("Views", TABS, tab, (name) => amended({ tab: name, near: "", q: "" })),
       filterBar(filtered),

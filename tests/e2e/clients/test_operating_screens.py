@@ -93,6 +93,13 @@ def test_a_collection_that_goes_and_comes_is_shown_anew(server: Shoald, visit: V
     come_back(page)
     expect(page.locator(".point")).to_have_count(3)
     expect(page.locator(".heading")).to_contain_text("3 points")
+    page.goto("/dashboard?collection=again&screen=search&tab=results&q=new")
+    settle(page)
+    store(server, "again", {"d.md": "New again."})
+    come_back(page)
+    expect(page.get_by_text("The collection has changed since this was loaded")).to_be_visible()
+    button(page, "Refresh").click()
+    expect(page.locator(".results")).to_contain_text("d.md")
 
 
 def test_a_server_that_is_away_is_told_until_it_returns(server: Shoald, visit: Visit) -> None:
