@@ -153,8 +153,8 @@ class Verbs(DocumentWriting):
     ) -> Documents:
         """Lists the documents that are stored, or those that match.
 
-        :param order_by: "updated", "created", "id", or a field such as "metadata.year". Documents
-            without that field come last.
+        :param order_by: "updated", "created", "id", "name", or a field such as "metadata.year".
+            Documents without that field come last. "name" sorts the ids as people do.
         :param limit: gives at most so many; by default all.
         :param offset: the ``next_offset`` of an earlier result, to go on behind it.
         :param with_text: whether each has its ``text``.
