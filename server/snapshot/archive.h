@@ -1,8 +1,8 @@
 /* Archive: the file that a snapshot of collections is, written and read.
  *
- * docs/snapshot-format.md has the bytes: a tar of plain members with a manifest at the end. It is a
- * tar so that people can look into it with what they have; it is written and read by the few lines
- * here, rather than by a library, since a reader that takes only the headers that the writer makes
+ * docs/internals/snapshot-format.md has the bytes: a tar of plain members with a manifest at the
+ * end. It is a tar so that common tools can list it. It is written and read by the few lines here,
+ * rather than by a library, since a reader that takes only the headers that the writer makes
  * has nothing to get wrong: no path, link, owner or extension means anything to it.
  *
  * The writer goes through once and knows nothing in advance but each member's length. The reader

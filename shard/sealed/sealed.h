@@ -1,5 +1,5 @@
 /* Sealed shard: a shard at one applied index, in objects of a store, which answers reads by
- * fetching ranges of them. docs/sealed-format.md describes the bytes.
+ * fetching ranges of them. docs/internals/sealed-format.md describes the bytes.
  *
  * It consists of a pack of blocks (blocks/block.h) and a head. The head is plain bytes that name
  * the pack's objects and have all that opening needs. Its owner stores it, alone or with the heads

@@ -1,4 +1,4 @@
-/* The head of a sealed shard (docs/sealed-format.md).
+/* The head of a sealed shard (docs/internals/sealed-format.md).
  *
  *     "SHOALSLD", u32 version, u32 zero
  *     u64 applied index, u64 points, i64 first expiry, i64 the time until which nothing is hidden

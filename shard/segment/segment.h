@@ -1,5 +1,5 @@
 /* Segment: sealed rows of a shard in one file that never changes. It has the point id of each row,
- * and for each space the vectors with their index. docs/segment-format.md describes the bytes.
+ * and for each space the vectors with their index. See docs/internals/segment-format.md.
  *
  * A segment has an id and a range of row numbers. Ranges do not overlap, so binary search finds the
  * segment of a row. There are three ways to name a row:

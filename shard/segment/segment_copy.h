@@ -1,8 +1,8 @@
 /* Segment copy: a segment as one stream of bytes, and a segment's file made from such a stream.
  *
- *     u32 length of the manifest, the manifest (docs/segment-format.md), then each part that it
- *     lists with a byte at least: ids, rows, and of each space vectors, ordinals, positions,
- *     index, codes; nothing between them
+ *     u32 length of the manifest, the manifest (docs/internals/segment-format.md), then each
+ *     part that it lists with a byte at least: ids, rows, and of each space vectors, ordinals,
+ *     positions, index, codes; nothing between them
  *
  * The stream says what the file says and nothing of how LMDB lays it out, so that a stream from
  * elsewhere is read by code that trusts nothing.

@@ -1,4 +1,4 @@
-/* The manifest's bytes, which docs/segment-format.md describes. */
+/* The manifest's bytes, which docs/internals/segment-format.md describes. */
 #include "shard/segment/segment_file.h"
 
 #include "base/bytes.h"

@@ -1,6 +1,6 @@
 /* Segment output: writes a segment's file part by part, in either version of the format
- * (docs/segment-format.md). A part is filled where it will lie. That is LMDB's memory or map in
- * version 5, and a mapping of the file in version 6.
+ * (docs/internals/segment-format.md). A part is filled where it will lie. That is LMDB's memory
+ * or map in version 5, and a mapping of the file in version 6.
  *
  * Threads: an output belongs to one thread. Calls block. Private to segment*.c. */
 #ifndef SHOAL_SHARD_SEGMENT_OUTPUT_H

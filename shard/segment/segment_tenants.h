@@ -1,5 +1,5 @@
 /* Segment tenants: the graphs of single tenants within a space of a segment. tenants.h says what
- * they are for, docs/segment-format.md describes their bytes.
+ * they are for, docs/internals/segment-format.md describes their bytes.
  *
  * A graph has the codes of its tenant's rows, in an order of its own, and their ordinals. The rows
  * that it finds are rescored with the vectors, which the segment stores once for all.

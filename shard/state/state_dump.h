@@ -3,7 +3,7 @@
  *
  * Snapshots contain this stream instead of the file. LMDB trusts the pages that it maps, so a file
  * from elsewhere could make it read or write anywhere. The file is also larger than its content,
- * and depends on the page size of its machine. docs/snapshot-format.md describes the bytes.
+ * and depends on the page size of its machine. docs/internals/snapshot-format.md has the bytes.
  *
  * Threads: any; a call belongs to its thread. */
 #ifndef SHOAL_SHARD_STATE_DUMP_H

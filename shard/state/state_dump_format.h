@@ -1,4 +1,4 @@
-/* The bytes of a state dump (docs/snapshot-format.md). Private to state_dump.c and state_load.c.
+/* A state dump's bytes (docs/internals/snapshot-format.md), for state_dump.c and state_load.c only.
  *
  *     "SHOALDMP", u32 version, u32 zero
  *     each table: u8 length of its name, the name, its entries, an entry head of zeros

@@ -1,4 +1,4 @@
-/* The bytes of sealed tables (docs/sealed-format.md). Private to sealed tables.
+/* The bytes of sealed tables (docs/internals/sealed-format.md). Private to sealed tables.
  *
  * A table is a tree of three levels. Its leaves have the entries. A branch has the first key of
  * each of some leaves, with a reference to it, and the root has the same for all branches. Each of
