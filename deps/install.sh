@@ -13,9 +13,13 @@
 # deps/README.md describes SHOAL_CACHE, SHOAL_CC, SHOAL_CXX and SHOAL_PYTHON.
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
 
-# A step is missing when the directory that it fills is. Those that take longest begin first.
+# These steps only download, so they take no core from the compilers.
+DOWNLOADS='pdfium|qdrant'
+
+# A step is missing when the directory that it fills is. Long steps begin first, but llama.cpp has
+# to wait for its source.
 missing() {
-    local step steps=("llama core" "face raft" native lmdb)
+    local step steps=("face raft" native "llama core" lmdb)
     if [ "$SHOAL_QUICK" = OFF ]; then
         steps+=("llama extras")
         [ "${SHOAL_PARQUET:-ON}" = OFF ] || steps+=("face parquet")
@@ -30,8 +34,15 @@ missing() {
     done
 }
 
+# run_steps <jobs> <step>...: with a job server of its own, since that of a make around this one
+# knows nothing of JOBS.
+run_steps() {
+    [ $# -eq 1 ] || env -u MAKEFLAGS -u MFLAGS \
+        make --no-print-directory -C "$DEPS_DIR/.." -f deps/steps.mk -j "$@"
+}
+
 build_all() {
-    local steps
+    local steps downloads compilations fetching status=0
     "$DEPS_DIR/tools.sh"
     mapfile -t steps < <(missing)
     [ ${#steps[@]} -gt 0 ] || return 0
@@ -39,9 +50,14 @@ build_all() {
         plan "${steps[@]}"
         trap 'rm -rf "$SHOAL_PLAN"' EXIT
     fi
-    # A job server of its own: that of a make around this one knows nothing of JOBS.
-    env -u MAKEFLAGS -u MFLAGS make --no-print-directory -C "$DEPS_DIR/.." -f deps/steps.mk \
-        -j "${JOBS:-$(nproc)}" "${steps[@]}"
+    mapfile -t downloads < <(printf '%s\n' "${steps[@]}" | grep -xE "$DOWNLOADS")
+    mapfile -t compilations < <(printf '%s\n' "${steps[@]}" | grep -vxE "$DOWNLOADS")
+    [[ ${steps[*]} != *llama_* ]] || downloads+=(llama_source)
+    in_background run_steps ${#downloads[@]} "${downloads[@]}"
+    fetching=$!
+    run_steps "${JOBS:-$(nproc)}" "${compilations[@]}" || status=$?
+    wait "$fetching"
+    return "$status"
 }
 
 case ${1:-all} in

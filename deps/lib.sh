@@ -39,14 +39,26 @@ SHOAL_PYTHON=${SHOAL_PYTHON:-$(type -P "python$PYTHON_VERSION" || echo python3)}
 
 . "$DEPS_DIR/plan.sh"
 
+is_terminal() {
+    [ -t 2 ] && [ "${TERM:-}" != dumb ]
+}
+
 say() {
-    [ ! -t 2 ] || printf '\r\033[K' >&2 # over a line of progress
+    ! is_terminal || printf '\r\033[K' >&2 # over a line of progress
     printf '[deps] %s\n' "$*" >&2
 }
 
 die() {
-    printf '[deps] error: %s\n' "$*" >&2
+    say "error: $*"
     exit 1
+}
+
+# in_background <command>...: as `&`, but Ctrl-C ends the command. Bash would make it ignore that.
+in_background() {
+    (
+        trap - INT
+        "$@"
+    ) &
 }
 
 # Whether packages can be installed beside other steps: sudo will not ask for a password.
@@ -95,18 +107,25 @@ compiler_version() {
 }
 
 # with_lock <name> <command>...: one run at a time per cache entry; the second waits, and then
-# finds the entry complete.
+# finds the entry complete. Steps of one plan wait for each other silently.
 with_lock() {
-    local name=$1
+    local name=$1 is_first=true
     shift
     mkdir -p "$SHOAL_CACHE/locks"
+    [ -z "${SHOAL_PLAN:-}" ] || mkdir "$SHOAL_PLAN/.lock-$name" 2>/dev/null || is_first=false
     (
         if ! flock -n 9; then
-            say "$name: another run is building it, waiting"
+            ! $is_first || say "$name: another run is building it, waiting"
             flock 9
         fi
         "$@"
     ) 9>"$SHOAL_CACHE/locks/$name"
+}
+
+# timed <log> <command>...: the command's output goes to the log, and its CPU time beside it.
+timed() {
+    local TIMEFORMAT='%U %S'
+    { time "${@:2}" >"$1" 2>&1 9>&-; } 2>"$1.seconds"
 }
 
 # run_logged <label> <log> <command>...: runs the command with its output in the log, and shows how
@@ -121,10 +140,7 @@ run_logged() {
         plan "$step"
         own=$SHOAL_PLAN
     fi
-    (
-        TIMEFORMAT='%U %S'
-        { time "$@" >"$log" 2>&1 9>&-; } 2>"$log.seconds"
-    ) &
+    in_background timed "$log" "$@"
     pid=$!
     while kill -0 "$pid" 2>/dev/null; do
         plan_go_on "$step" "$label" "$(log_percent "$log")" $((SECONDS - start))
@@ -133,6 +149,7 @@ run_logged() {
     done
     wait "$pid" || rc=$?
     if [ "$rc" -ne 0 ]; then
+        plan_drop "$step"
         say "$label: failed after $((SECONDS - start))s; the end of $log:"
         tail -n 30 "$log" | sed 's/^/    /' >&2
         exit "$rc"

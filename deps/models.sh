@@ -36,7 +36,7 @@ missing() {
 pull_all() {
     local model sha256 pull pulls=() failed=0
     while read -r model sha256; do
-        "$1" --models "$FINAL" --sha256 "$sha256" model pull "$model" &
+        in_background "$1" --models "$FINAL" --sha256 "$sha256" model pull "$model"
         pulls+=($!)
     done < <(missing)
     for pull in "${pulls[@]}"; do
@@ -57,13 +57,14 @@ show_download() {
             END { printf "%.0f", had + n }' "$2.heads")
         rate=$(((has - had) / (SECONDS - start) + 1))
         left=$(((whole - has) / rate))
-        text="$1 $((has / 1000000)) of $((whole / 1000000)) MB"
+        text="$((has / 1000000)) of $((whole / 1000000)) MB"
         text+=" at $((rate / 1000000)).$((rate / 100000 % 10)) MB/s"
-        [ -n "${SHOAL_PLAN:-}" ] || continue
-        plan_note models $((has > had && left > 0 ? left * $(nproc) : 1)) "$text"
+        [ -d "${SHOAL_PLAN:-}" ] || continue
+        plan_note download "$((has > had && left > 0 ? left : 1))s" "$1 $text"
         plan_tell
     done
-    wait "$3" && say "$text"
+    [ -z "${SHOAL_PLAN:-}" ] || plan_drop download
+    wait "$3" && say "$1: downloaded $text"
 }
 
 # The weights are nearly all that is fetched. The program checks them and goes on from there; what
@@ -78,8 +79,8 @@ fetch_ahead() {
         mkdir -p "$fetched"
         [ ! -f "$fetched/model.safetensors" ] || continue
         touch "$fetched"/ahead{,.heads}
-        curl -fsL -C - --connect-timeout 30 --speed-time 60 -o "$fetched/ahead" \
-            -D "$fetched/ahead.heads" "${hub%/}/$model/resolve/$revision/model.safetensors" &
+        in_background curl -fsL -C - --connect-timeout 30 --speed-time 60 -o "$fetched/ahead" \
+            -D "$fetched/ahead.heads" "${hub%/}/$model/resolve/$revision/model.safetensors"
         if show_download "${model#*/}" "$fetched/ahead" $!; then
             mv "$fetched/ahead" "$fetched/model.safetensors"
         fi

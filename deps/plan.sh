@@ -3,7 +3,7 @@
 # A plan is a directory with a file for each step that is still to be done, which holds the seconds
 # of one core that are left of the step, and how far it is. Steps that run side by side, each in its
 # own process, share a plan by SHOAL_PLAN. A step costs what it last cost this machine, or else what
-# stands here.
+# stands here. A download needs no core, so its file has seconds of the clock, with the suffix "s".
 
 declare -rA STEP_COSTS=([apt-install]=40 [conda]=90 [native]=80 [llama_source]=10 [llama_core]=200
     [llama_extras]=280 [raft]=30 [parquet]=95 [encoding]=14 [compound]=6 [regex]=26 [pdfium]=2
@@ -59,11 +59,16 @@ plan_note() {
     mv "$SHOAL_PLAN/.$1" "$SHOAL_PLAN/$1" # Another step may be reading it.
 }
 
+# plan_drop <step>: it no longer runs.
+plan_drop() {
+    rm -f "$SHOAL_PLAN/$1"
+}
+
 # plan_done <step> <seconds of one core that it took>
 plan_done() {
     mkdir -p "$SHOAL_CACHE/steps"
     echo "$2" >"$SHOAL_CACHE/steps/$(cost_name "$1")"
-    rm -f "$SHOAL_PLAN/$1"
+    plan_drop "$1"
 }
 
 # The time that is left, by what the steps so far say of this machine's speed, and what is under
@@ -72,10 +77,12 @@ plan_left() {
     # For the first half minute of a core the costs are believed more than the clock.
     cat "$SHOAL_PLAN"/* 2>/dev/null | awk -v cores="$(nproc)" -v all="$(cat "$SHOAL_PLAN/.all")" \
         -v elapsed="$(($(date +%s) - $(cat "$SHOAL_PLAN/.begun")))" -v trust=30 '
+        $1 ~ /s$/ { download = $1 + 0; $1 = 0 }
         { left += $1; $1 = ""; if ($0 != "") { at = at separator $0; separator = "," } }
         END {
             done = all > left ? all - left : 0
             left = left / cores * (elapsed * cores + trust) / (done + trust)
+            left = download > left ? download : left
             time = left < 90 ? 10 * int(left / 10 + 1) " s" : int(left / 60 + 0.5) " min"
             print "about " time " left" (at == "" ? "" : ":") at
         }'
@@ -84,8 +91,9 @@ plan_left() {
 # Tells it, on a terminal in a line that is written anew, elsewhere now and then. When it was told
 # is the time of an empty file: one with a number in it would be read half written by another step.
 plan_tell() {
-    if [ -t 2 ]; then
-        printf '\r[deps] %s\033[K' "$(plan_left)" >&2
+    if is_terminal; then
+        # The terminal is told not to wrap the line, since only its last row could be written anew.
+        printf '\r\033[K\033[?7l[deps] %s\033[?7h' "$(plan_left)" >&2
     elif [ $(($(date +%s) - $(stat -c %Y "$SHOAL_PLAN/.told"))) -ge "$PLAN_INTERVAL_S" ]; then
         touch "$SHOAL_PLAN/.told"
         say "$(plan_left)"

@@ -1,11 +1,14 @@
 # The slow steps of install.sh side by side. They share one job server, so that every core has work
 # and none has too much.
-.PHONY: llama_core llama_extras native lmdb pdfium qdrant raft parquet encoding compound mime regex
-llama_core llama_extras:
+llama := llama_source llama_core llama_extras
+libraries := native lmdb pdfium qdrant
+faces := raft parquet encoding compound mime regex
+.PHONY: $(llama) $(libraries) $(faces)
+$(llama):
 	+@deps/llama.sh $(@:llama_%=%) build
-native lmdb pdfium qdrant:
+$(libraries):
 	+@deps/$@.sh build
-raft parquet encoding compound mime regex:
+$(faces):
 	+@deps/face.sh $@ build
 
 llama_extras: llama_core

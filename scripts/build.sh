@@ -77,7 +77,7 @@ build_all() {
         trap 'rm -rf "$SHOAL_PLAN"' EXIT
     fi
     if [[ " ${steps[*]} " == *" models "* ]]; then
-        deps/models.sh fetch &
+        in_background deps/models.sh fetch
         fetching=$!
     fi
     deps/install.sh
