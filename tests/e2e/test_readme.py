@@ -42,4 +42,4 @@ def test_each_figure_stands_in_the_benchmarks():
     pages = [ROOT / "docs/BENCHMARK.md", *(ROOT / "docs/benchmarks").glob("*.md")]
     measured = figures("".join(page.read_text() for page in pages))
     shown = figures(section("Quality") + section("Speed") + section("Limits"))
-    assert len(shown) > 30 and shown - measured == {"501"}  # 501 is a status of HTTP.
+    assert len(shown) > 30 and shown - measured == set()
