@@ -1,6 +1,7 @@
 """The documentation beside the programs: what its pages show is run, in their order and then once
 more, and prints what stands below it; each option of shoald has its line; the links, source paths
-and messages that pages name exist.
+and messages that pages name exist; the pages for users name no C source and no earlier release, and
+no table packs several figures into a cell.
 
 In what is printed, "..." stands for anything, and numbers with a point may differ."""
 
@@ -40,6 +41,11 @@ HELP = re.compile(r"^  --([\w-]+).*?  \[\w+\](?: \(default: (.*)\))?$", re.M)
 REQUEST = re.compile(r"^(GET|PUT|POST|PATCH|DELETE) (\S+)((?:\n +.*)*)", re.M)
 # What a collection is refused with that an example makes once more.
 EXISTS = "already exists"
+# The pages that are not about the source tree.
+FOR_USERS = [page for page in PAGES if page.is_relative_to(ROOT / "docs")
+             and page.parent.name != "internals" and page.name != "ARCHITECTURE.md"]
+# A number with at most three words after it, such as "16 MiB" or "2 to 5 times".
+FIGURE = re.compile(r"(?:about |up to )?\.?\d[\d,.]*(?: ?[^\s;]+){0,3}")
 ROW = re.compile(r"^\| `--([\w-]+)[^`]*` \| (.*?) ?\|", re.M)
 
 
@@ -266,6 +272,43 @@ def test_source_paths_exist():
         missing += [f"{page.name}: {path}" for path in paths if not (ROOT / path).exists()]
         missing += [f"{page.name}: {name}" for name in alone - names]
     assert not missing, "\n".join(missing)
+
+
+def test_users_are_not_sent_to_c_sources():
+    """client/shoal.h is the interface of the C library, and so is written for users."""
+    sources = {path.name for top in PRODUCT for path in (ROOT / top).rglob("*.[ch]")} - {"shoal.h"}
+    named = [f"{page.relative_to(ROOT)}: {name}" for page in FOR_USERS
+             for name in re.findall(r"\b\w+\.[ch]\b", FENCE.sub("", page.read_text()))
+             if name in sources]
+    assert not named, "\n".join(named)
+
+
+def packed_cells(text):
+    """The cells of tables that have several figures with semicolons between them."""
+    text = re.sub(r"`[^`\n]*`", "code", re.sub(r"\[([^]]*)\]\([^)]*\)", r"\1", text))
+    cells = [cell.strip() for row in re.findall(r"^\|(.*)\|$", text, re.M) for cell in row.split("|")]
+    return [cell for cell in cells
+            if sum(bool(FIGURE.fullmatch(part)) for part in cell.split("; ")) > 1]
+
+
+def test_packed_cells_are_recognised():
+    table = "| 1.11; 3.82 | [16 MiB](a.md); 64 KiB | 0.67 to 1.40 | `1; 2` | 400; nothing is written |"
+    assert packed_cells(table) == ["1.11; 3.82", "16 MiB; 64 KiB"]
+
+
+def test_no_cell_packs_several_figures():
+    packed = [f"{page.relative_to(ROOT)}: {cell}" for page in PAGES
+              for cell in packed_cells(page.read_text())]
+    assert not packed, "\n".join(packed)
+
+
+def test_only_the_guide_to_upgrades_names_earlier_releases():
+    _, *earlier = re.findall(r"^## (\d+\.\d+\.\d+)", (ROOT / "CHANGELOG.md").read_text(), re.M)
+    assert "0.6.0" in earlier
+    named = [f"{page.relative_to(ROOT)}: {version}" for page in [ROOT / "README.md", *FOR_USERS]
+             for version in re.findall(r"\d+(?:\.\d+)+", page.read_text())
+             if version in earlier and page.name != "upgrade.md"]
+    assert not named, "\n".join(named)
 
 
 def test_troubleshooting_quotes_messages_of_the_code():
