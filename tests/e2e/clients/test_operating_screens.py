@@ -207,7 +207,7 @@ def test_tenants_are_complete_sorted_and_found(tmp_path: pathlib.Path, visit: Vi
         expect(titles).to_have_text([*ordered[100:], "Zoë"])
         expect(titles.last).to_be_in_viewport()
         page.get_by_label("Find a tenant").fill("ZOË")
-        own.ok("PUT", "/v1/tenants/zoë-2")
+        own.ok("PUT", "/v1/tenants/zo%C3%AB-2")
         come_back(page)
         expect(titles).to_have_text(["Zoë", "zoë-2"])
         expect(page.get_by_label("Find a tenant")).to_be_focused()
