@@ -29,17 +29,18 @@ jobs:
     env:
       SHOAL_CACHE: /var/cache/shoal
     steps:
-      - name: Install git, make and clippy
+      - name: Install what the cache does not bring
         run: |
           apt-get update
-          apt-get install -y --no-install-recommends ca-certificates git make zstd curl bzip2
+          apt-get install -y --no-install-recommends \
+            build-essential bzip2 ca-certificates curl file git zstd
           rustup component add clippy
           git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v6
         with:
           fetch-depth: 0 # The linters read earlier commits.
       - uses: mamba-org/setup-micromamba@v2
-      - uses: actions/cache@v4
+      - uses: actions/cache@v5
         with:
           path: /var/cache/shoal
           key: shoal-${{ github.sha }}
@@ -51,7 +52,7 @@ jobs:
           DEBFULLNAME: ${{ github.repository_owner }}
           DEBEMAIL: ${{ github.repository_owner }}@users.noreply.github.com
       - if: github.ref_type == 'tag'
-        uses: actions/upload-artifact@v4
+        uses: actions/upload-artifact@v7
         with:
           name: packages
           if-no-files-found: error
@@ -63,11 +64,21 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        runner: [ubuntu-22.04, ubuntu-24.04]
-    runs-on: ${{ matrix.runner }}
+        # Without a container, the command runs as a user with sudo.
+        container: ["", "ubuntu:22.04"]
+    runs-on: ubuntu-24.04
+    container: ${{ matrix.container }}
     timeout-minutes: 60
     steps:
-      - uses: actions/checkout@v4
+      - name: Install git, make and rustup
+        if: matrix.container != ''
+        shell: bash
+        run: |
+          apt-get update
+          apt-get install -y --no-install-recommends ca-certificates git make curl bzip2
+          curl -fsS https://sh.rustup.rs | sh -s -- -y --default-toolchain none
+          echo "$HOME/.cargo/bin" >>"$GITHUB_PATH"
+      - uses: actions/checkout@v6
       - uses: mamba-org/setup-micromamba@v2
       - run: rustup default 1.100
       - shell: bash
@@ -81,7 +92,7 @@ jobs:
   advisories:
     runs-on: ubuntu-24.04
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v6
       - run: cargo install --locked cargo-audit
       # deps/README.md says why this advisory does not apply.
       - run: printf '%s\n' deps/*/Cargo.lock | xargs -n 1 cargo audit --ignore RUSTSEC-2024-0437 -f
@@ -94,7 +105,7 @@ jobs:
     runs-on: ${{ matrix.runner }}
     timeout-minutes: 90
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v6
       - run: docker build -t shoal:core --target core .
       - run: docker build -t shoal:whole .
       - run: |
@@ -105,7 +116,7 @@ jobs:
       - if: github.ref_type == 'tag'
         run: docker save -o images.tar shoal:core shoal:whole
       - if: github.ref_type == 'tag'
-        uses: actions/upload-artifact@v4
+        uses: actions/upload-artifact@v7
         with:
           name: images-${{ runner.arch }}
           path: images.tar
@@ -118,7 +129,7 @@ jobs:
     permissions:
       packages: write
     steps:
-      - uses: actions/download-artifact@v4
+      - uses: actions/download-artifact@v8
         with:
           pattern: images-*
       - env:
@@ -147,7 +158,7 @@ jobs:
     permissions:
       id-token: write
     steps:
-      - uses: actions/download-artifact@v4
+      - uses: actions/download-artifact@v8
         with:
           name: packages
       - uses: pypa/gh-action-pypi-publish@release/v1
@@ -159,7 +170,7 @@ jobs:
     permissions:
       contents: write
     steps:
-      - uses: actions/download-artifact@v4
+      - uses: actions/download-artifact@v8
         with:
           name: packages
       - env:
