@@ -17,14 +17,15 @@ FROM $MICROMAMBA AS micromamba
 FROM $BASE AS core-tools
 COPY --from=rust /usr/local/rustup/toolchains/*/ /usr/local/
 COPY --from=micromamba /bin/micromamba /usr/local/bin/
-RUN apt-get update && apt-get install -y --no-install-recommends ccache file make
+RUN apt-get update && apt-get install -y --no-install-recommends build-essential ccache file
+ENV DEBFULLNAME=Shoal DEBEMAIL=root@localhost SHOAL_CACHE=/cache
 WORKDIR /shoal
 COPY .python-version .
 COPY deps deps
-RUN SHOAL_CORE=ON deps/tools.sh
-ENV DEBFULLNAME=Shoal DEBEMAIL=root@localhost SHOAL_CACHE=/cache
-
 # The cache outlives a build, so the next one repeats no download and compiles only what changed.
+ARG TARGETARCH
+RUN --mount=type=cache,id=shoal-$TARGETARCH,target=/cache SHOAL_CORE=ON deps/tools.sh
+
 FROM core-tools AS core-packages
 COPY . .
 ARG TARGETARCH
@@ -32,9 +33,9 @@ ARG JOBS
 RUN --mount=type=cache,id=shoal-$TARGETARCH,target=/cache make deb-core
 
 FROM core-tools AS packages
-RUN deps/tools.sh
-COPY . .
 ARG TARGETARCH
+RUN --mount=type=cache,id=shoal-$TARGETARCH,target=/cache deps/tools.sh
+COPY . .
 ARG JOBS
 ARG HF_ENDPOINT
 RUN --mount=type=cache,id=shoal-$TARGETARCH,target=/cache \
