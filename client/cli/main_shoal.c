@@ -1,4 +1,5 @@
 /* The `shoal` program: options, then one command. */
+#include "base/init.h"
 #include "base/mem.h"
 #include "base/publication_address.h"
 #include "base/typo.h"
@@ -306,6 +307,8 @@ static int run(int argc, char **argv)
 int main(int argc, char **argv)
 {
     SCOPED(arena_release) struct arena arena = arena_make(ARGUMENTS_BYTES_MAX);
+    struct errbuf why = { 0 };
+    CLI_TRY(cli_report(init_if_first(&why), &why));
     (void)setlocale(LC_CTYPE, "C.UTF-8"); /* for the widths of characters in tables */
     if (argc > 1 && strcmp(argv[1], "complete") == 0) {
         return help_complete(argc - 2, argv + 2);

@@ -2,6 +2,7 @@
  *
  * Exit codes: 0 ended as asked, 1 it could not start or go on, 2 the options are wrong. */
 #include "base/clock.h"
+#include "base/init.h"
 #include "base/job.h"
 #include "base/log.h"
 #include "base/mem.h"
@@ -286,8 +287,12 @@ int main(int argc, char **argv)
 {
     struct options o;
     struct errbuf why = { 0 };
+    enum shoal_err rc = init_if_first(&why);
+    if (rc != SHOAL_OK) {
+        return fail(EXIT_FAILED, rc, &why);
+    }
     mem_return_large();
-    enum shoal_err rc = options_read(argc, argv, environ, &o, &why);
+    rc = options_read(argc, argv, environ, &o, &why);
     if (rc != SHOAL_OK) {
         return fail(EXIT_OPTIONS, rc, &why);
     }
