@@ -63,6 +63,9 @@ enum shoal_err backend_claim_nng(struct errbuf *why);
  * that. */
 enum shoal_err backend_remote_open(const char *address, const struct clock *clock,
                                    struct backend **out, struct errbuf *why);
+/* `file` is what follows "ipc://". */
+enum shoal_err backend_socket_open(const char *file, const struct clock *clock,
+                                   struct backend **out, struct errbuf *why);
 /* The same for any address of the transport. `tls`: NULL for none. */
 struct transport_tls;
 enum shoal_err backend_remote_dial(const char *url, const struct transport_tls *tls,

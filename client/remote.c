@@ -1,6 +1,7 @@
 /* A running shoald, over NNG. One connection, any number of requests at the same time. */
 #include "base/mem.h"
 #include "base/scope.h"
+#include "base/unix_socket.h"
 #include "client/backend.h"
 #include "client/block.h"
 #include "client/block_json.h"
@@ -13,13 +14,15 @@
 #include <unistd.h>
 
 #define TCP "tcp://"
+#define IPC "ipc://"
 #define REPLY_ARENA_MAX (256u << 20)
 /* One wait for pieces of a stream, after which the caller can end it. */
 #define NEXT_WAIT_MS 1000
 
 struct remote {
     struct backend base;
-    char *address; /* HOST:PORT */
+    char *address;         /* HOST:PORT */
+    struct unix_path path; /* of ipc://PATH */
     struct transport *transport;
     struct transport_peer *peer;
     struct session session; /* what was written and read through it */
@@ -279,6 +282,7 @@ static void remote_close(struct backend *b)
     if (r->transport != NULL) {
         transport_free(r->transport);
     }
+    unix_path_close(&r->path);
     session_release(&r->session);
     mem_free(r->address);
     mem_free(r);
@@ -324,6 +328,23 @@ enum shoal_err backend_remote_dial(const char *url, const struct transport_tls *
     }
     TRY(transport_dial(r->transport, url, &r->peer, why));
     *out = TAKE(b);
+    return SHOAL_OK;
+}
+
+enum shoal_err backend_socket_open(const char *file, const struct clock *clock,
+                                   struct backend **out, struct errbuf *why)
+{
+    struct unix_path path;
+    char url[sizeof(path.address.sun_path) + sizeof(IPC)];
+    *out = NULL;
+    TRY(unix_path_open(&path, file, why));
+    (void)snprintf(url, sizeof(url), IPC "%s", path.address.sun_path);
+    const enum shoal_err rc = backend_remote_dial(url, NULL, clock, out, why);
+    if (*out == NULL) {
+        unix_path_close(&path);
+        return err_prefix(why, rc, IPC "%s", file);
+    }
+    ((struct remote *)*out)->path = path;
     return SHOAL_OK;
 }
 

@@ -101,6 +101,8 @@ int shoal_open(const char *url, const struct shoal_options *options, struct shoa
                      "a server has its own models; start it with --provider or --models");
     } else if (strncmp(url, "shoal://", 8) == 0) {
         rc = backend_remote_open(url + 8, db->clock, &db->backend, &err);
+    } else if (strncmp(url, "ipc://", 6) == 0) {
+        rc = backend_socket_open(url + 6, db->clock, &db->backend, &err);
     } else if (is_publication) {
         rc = backend_publication_open(url + strlen(PUBLICATION_SCHEME), &given, db->clock,
                                       &db->backend, &err);

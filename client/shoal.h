@@ -2,14 +2,13 @@
  *
  * One API, several ways to reach the data:
  *
- *     shoal://HOST:PORT     a running shoald, over the network (libshoal)
- *     http://HOST:PORT      the same by its HTTP port, also with TLS and keys (libshoal-embedded)
- *     file:///DIR           the engine inside this process, over its own data directory
- *                           (libshoal-embedded, the same header); one process at a time
- *     temporary://          the same over a new, empty directory in $TMPDIR, which is removed with
- *                           its last handle; nothing in it is synced
- *     publication:ADDRESS   the same with a publication as its read-only collection "documents";
- *                           the address is /DIR, s3://BUCKET/PREFIX or a URL (docs/publish.md)
+ *     shoal://HOST:PORT     a running shoald, over the network; or ipc://PATH, its socket
+ * (libshoal) http://HOST:PORT      the same by its HTTP port, also with TLS and keys
+ * (libshoal-embedded) file:///DIR           the engine inside this process, over its own data
+ * directory (libshoal-embedded, the same header); one process at a time temporary://          the
+ * same over a new, empty directory in $TMPDIR, which is removed with its last handle; nothing in it
+ * is synced publication:ADDRESS   the same with a publication as its read-only collection
+ * "documents"; the address is /DIR, s3://BUCKET/PREFIX or a URL (docs/publish.md)
  *
  *     struct shoal *db = NULL;
  *     char why[SHOAL_WHY_MAX];

@@ -3,6 +3,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/thread.h"
+#include "base/unix_socket.h"
 #include "wire/activation.h"
 #include "wire/first_bytes.h"
 #include "wire/frame.h"
@@ -22,7 +23,8 @@
 struct listener {
     struct transport_listener base;
     char url[TRANSPORT_NNG_URL_MAX];
-    const char *scheme; /* all of the URL that pipes want; its port may still change */
+    const char *scheme;    /* all of the URL that pipes want; its port may still change */
+    struct unix_path path; /* of ipc:// */
     transport_on_request *on_request;
     void *arg;
     struct tcp_port *port; /* for tcp:// and TLS; the next four: ipc:// and TLS */
@@ -346,6 +348,7 @@ void transport_nng__listener_free(struct transport_listener *listener)
     if (l->stream != NULL) {
         nng_stream_listener_free(l->stream);
     }
+    unix_path_close(&l->path);
     cond_release(&l->gone);
     mutex_release(&l->mutex);
     mem_free(l);
@@ -414,6 +417,18 @@ static int start(struct listener *l)
     return 0;
 }
 
+/* A path that is too long for a socket gets a short name, under which others dial it too. */
+static enum shoal_err take_url(struct listener *l, const struct nng_transport *t, const char *url,
+                               struct errbuf *why)
+{
+    if (!transport_nng__has_scheme(url, "ipc://")) {
+        return transport_nng__take_url(t, url, l->url, why);
+    }
+    TRY(unix_path_open(&l->path, url + strlen("ipc://"), why));
+    (void)snprintf(l->url, sizeof(l->url), "ipc://%s", l->path.address.sun_path);
+    return SHOAL_OK;
+}
+
 enum shoal_err transport_nng__listen(struct transport *t, const char *url,
                                      transport_on_request *on_request, void *arg,
                                      struct transport_listener **out, struct errbuf *why)
@@ -422,8 +437,7 @@ enum shoal_err transport_nng__listen(struct transport *t, const char *url,
     if (l == NULL) {
         return SHOAL_ENOMEM;
     }
-    const enum shoal_err rc = transport_nng__take_url((const struct nng_transport *)t, url, l->url,
-                                                      why);
+    const enum shoal_err rc = take_url(l, (const struct nng_transport *)t, url, why);
     if (rc != SHOAL_OK) {
         mem_free(l);
         return rc;

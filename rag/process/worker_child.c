@@ -1,6 +1,9 @@
 #include "rag/process/worker_child.h"
 
+#include "base/disk.h"
 #include "server/process/supervisor.h"
+
+#include <stdio.h>
 
 /* The generator's process takes over those of these options that have a value. */
 static const char *const passed[] = {
@@ -13,8 +16,12 @@ enum shoal_err worker_child_start(const struct worker_child_config *config, stru
                                   struct errbuf *why)
 {
     const struct options *o = config->options;
-    char url[CHILD_URL_MAX];
-    child_url(o->data, "generator.sock", url);
+    char url[DISK_PATH_MAX + CHILD_URL_MAX];
+    if (slice_begins(slice_from_str(o->nng), "ipc://")) { /* A server without a port opens none. */
+        (void)snprintf(url, sizeof(url), "ipc://%s/generator.sock", o->data);
+    } else {
+        child_url(o->data, "generator.sock", url);
+    }
     const char *argv[CHILD_ARGS_MAX] = {
         config->program, "--roles",    "generator",    "--join",      config->join,
         "--nng",         url,          "--advertise", /* another may be in the environment or the

@@ -8,8 +8,9 @@ bool exposure_is_local(const char *address)
 {
     const char *scheme_end = strstr(address, "://");
     const char *host = scheme_end == NULL ? address : scheme_end + 3;
-    return strncmp(address, "ipc://", 6) == 0 || strncmp(host, "127.", 4) == 0 ||
-           strncmp(host, "localhost:", 10) == 0 || strncmp(host, "[::1]:", 6) == 0;
+    return strncmp(address, "ipc://", 6) == 0 || address[0] == '/' ||
+           strncmp(host, "127.", 4) == 0 || strncmp(host, "localhost:", 10) == 0 ||
+           strncmp(host, "[::1]:", 6) == 0;
 }
 
 bool exposure_has_authenticated_links(const struct options *o)

@@ -1,9 +1,11 @@
 """The one process of a user's folders, and which index a command gets. A mock provider embeds."""
 
+import contextlib
 import hashlib
 import json
 import os
 import shutil
+import signal
 import socket
 import subprocess
 import urllib.error
@@ -39,6 +41,12 @@ class Owner(User):
 
     def open(self, *words, **more):
         return json.loads(self.run("folders", "open", *words, **more)[0])
+
+    @contextlib.contextmanager
+    def opened(self, *words):
+        """The port ends with the command."""
+        with self.running("folders", "open", *words) as script:
+            yield json.loads(script.stdout.readline())
 
     def folders(self, within=""):
         listed = json.loads(self.run("--json", "folders")[0])["folders"]
@@ -110,18 +118,19 @@ def test_a_part_of_a_folder_is_a_filter_that_binds_everybody(shared):
         assert "d.txt" in found and "b.txt" not in found
     with shared.running("mcp", "./a[1]") as assistant:
         assert "f.md" not in json.dumps(call(assistant, "search", text="near", collection="out"))
-    opened = shared.open("./a[1]/in")
-    found = post(opened, "documents/list", {})
-    assert "d.txt" in found and "b.txt" not in found
-    assert post(opened, "documents/delete", {"documents": ["a[1]/in/d.txt"]}) == 403
-    assert post({**opened, "collection": "out"}, "documents/list", {}) == 403
+    with shared.opened("./a[1]/in") as opened:
+        found = post(opened, "documents/list", {})
+        assert "d.txt" in found and "b.txt" not in found
+        assert post(opened, "documents/delete", {"documents": ["a[1]/in/d.txt"]}) == 403
+        assert post({**opened, "collection": "out"}, "documents/list", {}) == 403
     assert len(shared.servers()) == 1
 
 
 def test_a_subfolder_has_its_parents_ids_and_any_folder_is_also_named_documents(shared):
     shared.fill("top/a.txt", "top/sub/b.txt")
     assert len(shared.ids("./top")) == 2
-    found = post({**shared.open("./top/sub"), "collection": "documents"}, "documents/list", {})
+    with shared.opened("./top/sub") as opened:
+        found = post({**opened, "collection": "documents"}, "documents/list", {})
     assert "top/sub/b.txt" in found and "a.txt" not in found
     assert shared.ids("./top/sub") == ["top/sub/b.txt"]
     assert 'unknown option "own-index"' in shared.run("--own-index", "folders", code=2)[1]
@@ -222,8 +231,8 @@ def test_an_earlier_index_survives_a_full_disk_and_kills(shared):
                           capture_output=True, text=True, check=False)
     assert full.returncode == 1 and "not taken over" in full.stderr
     # It is killed when it starts that server, and again when the snapshot is being made.
-    (place / "ready").unlink()
-    for sign in place / "ready", place / "data/snapshots/documents":
+    (place / "output").unlink(missing_ok=True)
+    for sign in place / "output", place / "data/snapshots/documents":
         with subprocess.Popen([SHOAL, "documents", "./aged"], env=shared.env,
                               cwd=shared.home) as command:
             until(lambda sign=sign: sign.exists() or command.poll() is not None)
@@ -239,9 +248,9 @@ def test_an_earlier_index_is_taken_over_after_a_failure_too(shared):
     (place / "stamps").write_text(f"program\n1\n1 1 1 file://{shared.home}/old/b.txt\n")
     with_patterns = shutil.copytree(place, place.with_name("old-" + "0" * 16))
     assert [f["state"] for f in shared.folders("old")] == ["earlier"] * 2
-    (place / "ready").mkdir()
+    (place / "output").mkdir()
     assert "not taken over" in shared.run("documents", "./old", code=1)[1]
-    (place / "ready").rmdir()
+    (place / "output").rmdir()
     assert shared.ids("./old/in") == ["old/in/a.txt"]
     assert embedded(shared.provider)[text_of(shared.written - 2)] == 1
     assert not place.exists() and (shared.index() / "indexes/old/history").exists()
@@ -272,18 +281,34 @@ def test_a_newer_command_replaces_the_process_at_the_same_port(owner):
 
     with owner.running("ui", "./notes") as ui:
         address, key = ui.stdout.readline().strip().split("#key=")
-        first = owner.open("./notes")
+        console = {"http": address.partition("/dashboard")[0], "collection": "notes", "key": key}
         pretend_version("libshoal 99.0.0 1")
-        assert owner.open("./notes") == first
+        assert owner.open("./notes")["key"] == key
         pretend_version("libshoal 0.0.1 1")
-        second = owner.open("./notes")
-        assert ui.stdout.readline().strip() == f"{address}#key={second['key']}"
-        assert post({**second, "key": key}, "documents/list", {}) == 401
-    owner.run("folders", "stop")
-    with socket.create_server(("127.0.0.1", int(first["http"].rpartition(":")[2]))):
-        assert owner.open("./notes")["http"] != first["http"]
+        second = owner.open("./notes")["key"]
+        assert ui.stdout.readline().strip() == f"{address}#key={second}"
+        assert post(console, "documents/list", {}) == 401
+        assert "bread.txt" in post({**console, "key": second}, "documents/list", {})
+    with owner.running("ui", "./notes") as ui:
+        assert ui.stdout.readline().startswith(address)
+    with (socket.create_server(("127.0.0.1", int(console["http"].rpartition(":")[2]))),
+          owner.running("ui", "./notes") as ui):
+        url = ui.stdout.readline()
+        assert "/dashboard" in url and not url.startswith(address)
     os.rename(owner.index(), owner.home / "trash")
     until(lambda: not owner.servers())
+
+
+def test_a_command_runs_again_if_the_process_ends_under_it(owner):
+    def kill_once(body):
+        if "when does it open" in str(body) and doomed:
+            os.kill(doomed.pop(), signal.SIGKILL)
+
+    owner.ids("./notes")
+    doomed = owner.servers()
+    owner.provider.before = kill_once
+    out, err = owner.run("--json", "search", "./notes", "when does it open")
+    assert "runs again" in err and "opens at six" in str(json.loads(out))
 
 
 def test_the_process_ends_when_its_work_is_done_or_cannot_go_on(owner):

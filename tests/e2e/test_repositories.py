@@ -171,7 +171,7 @@ def test_replaced_vectors_leave_the_disk(user, way):
     branches(user, way)
     kept = set(kept_vectors(user)) - before
     assert len(kept) == 3
-    server = ["--url", user.open(f"./{way}")["http"], "--key", (user.index() / "key").read_text()]
+    server = ["--url", user.open(f"./{way}")["url"], "--key", (user.index() / "key").read_text()]
     if way == "time":
         stop(user)
         for path in kept:

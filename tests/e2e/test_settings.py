@@ -194,8 +194,8 @@ def test_a_replaced_program_and_added_models_apply_while_others_are_attached(own
         shutil.copy2(BIN / "shoald", programs / "new")
         (programs / "new").replace(programs / "shoald")
 
-    def models(opened):
-        request = urllib.request.Request(f"{opened['http']}/v1/models",
+    def models():
+        request = urllib.request.Request(f"{console}/v1/models",
                                          headers={"api-key": (owner.index() / "key").read_text()})
         with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(request) as got:
             return {model["id"] for model in json.load(got)["data"]}
@@ -207,7 +207,8 @@ def test_a_replaced_program_and_added_models_apply_while_others_are_attached(own
     owner.env["SHOAL_SHOALD"] = str(programs / "shoald")
     owner.run("config", "unset", "models")
     with owner.running("ui", "./notes") as ui, owner.running("mcp", "./notes") as assistant:
-        assert ui.stdout.readline() and finds(assistant, "at six")
+        console = ui.stdout.readline().partition("/dashboard")[0]
+        assert console and finds(assistant, "at six")
         first = owner.open("./notes")
         install()
         second = owner.open("./notes")
@@ -216,9 +217,9 @@ def test_a_replaced_program_and_added_models_apply_while_others_are_attached(own
 
         listed = link_models(owner.home / "new-models", ["embedder"]) / "models.json"
         name = json.loads(listed.read_text())[0]["name"]
-        assert name not in models(second)
+        assert name not in models()
         listed.parent.rename(owner.home / "build/models")
         third = owner.open("./notes")
         assert third["key"] in ui.stdout.readline() and finds(assistant, "at six")
-        until(lambda: name in models(third))
-        assert owner.open("./notes") == third and len(owner.servers()) == 1
+        until(lambda: name in models())
+        assert owner.open("./notes")["key"] == third["key"] and len(owner.servers()) == 1

@@ -5,6 +5,7 @@
 #include "client/cli/core/options.h"
 #include "client/cli/core/progress.h"
 #include "client/cli/core/terminal.h"
+#include "client/cli/folders/folder_port.h"
 #include "client/cli/folders/refresh.h"
 
 #include <fcntl.h>
@@ -89,13 +90,15 @@ static enum shoal_err open_by_file(const char *dir, const char *url, struct errb
 }
 
 /* Its key only reads, since the index follows the files. */
-static enum shoal_err show_console(const struct folder_session *s, struct errbuf *why)
+static enum shoal_err show_console(struct folder_port *port, const struct folder_session *s,
+                                   struct errbuf *why)
 {
     char name[CLI_PATH_MAX] = "";
     char url[URL_MAX + FOLDER_TOKEN_MAX];
+    TRY(folder_port_serve(port, s, true, why));
     (void)cli_escape(name, sizeof(name), s->collection);
-    (void)snprintf(url, sizeof(url), "http://%s/dashboard?collection=%s#key=%s", s->address.http,
-                   name, s->token);
+    (void)snprintf(url, sizeof(url), "%s/dashboard?collection=%s#key=%s", port->url, name,
+                   s->token);
     cli_note("the console is at this address, and follows the folder until Ctrl-C:");
     print_url(url);
     return open_by_file(s->dir, url, why);
@@ -106,6 +109,7 @@ static int follow_folder(struct cli *cli)
 {
     struct folder_wait wait = { .limit_ns = LOOK_NS };
     struct folder_address shown = { .key = "" };
+    SCOPED(folder_port_close) struct folder_port port = { .url = "" };
     struct errbuf told = { 0 };
     for (;;) {
         struct errbuf why = { 0 };
@@ -113,9 +117,9 @@ static int follow_folder(struct cli *cli)
         if (rc == SHOAL_OK && strcmp(shown.key, cli->session->address.key) != 0) {
             shown = cli->session->address;
             wait.limit_ns = 0;
-            rc = show_console(cli->session, &why);
+            rc = show_console(&port, cli->session, &why);
         }
-        if (rc != SHOAL_OK && shown.key[0] == '\0') {
+        if (rc != SHOAL_OK && port.url[0] == '\0') {
             return cli_fail(err_why(&why, rc));
         }
         if (rc != SHOAL_OK && strcmp(why.text, told.text) != 0) {

@@ -194,6 +194,8 @@ enum shoal_err folder_new(const struct cli *cli, const char *const *paths, size_
         rc = settle_paths(&f->named, why);
     }
     f->joiner.files = rc == SHOAL_OK ? hash_files(&f->named) : 0;
+    f->joiner.paths = f->named.paths;
+    f->joiner.paths_len = f->named.len;
     return rc;
 }
 
@@ -205,6 +207,16 @@ void folder_serve_assistant(struct folder *f)
 void folder_want_own_index(struct folder *f)
 {
     f->wants_own_index = true;
+}
+
+/* The list has room for one path behind the named ones. */
+enum shoal_err folder_will_write(struct folder *f, const char *path)
+{
+    const char *copy = arena_strndup(&f->arena, path, strlen(path));
+    TRY_ALLOC(copy);
+    f->named.paths[f->named.len] = copy;
+    f->joiner.paths_len = f->named.len + 1;
+    return SHOAL_OK;
 }
 
 static void close_handles(struct folder_session *s)
@@ -239,13 +251,15 @@ void folder_free(struct folder *f)
 
 /* --- the source ------------------------------------------------------------------------------- */
 
-/* A command keeps its index, and so its ids, unless the user has deleted that. */
+/* A command keeps its index, and so its ids, unless the user has deleted that. An index may
+ * have more than the named files, which the server of another container may not see. */
 static enum shoal_err choose_index(struct folder *f, struct errbuf *why)
 {
     struct folder_indexes all = {
         .arena = &f->arena, .server = f->server, .db = f->shared.admin, .named = &f->named
     };
-    if (f->index_fd >= 0 && folder_lock_is_at(f->index_fd, f->index->dir)) {
+    if (f->index_fd >= 0 && folder_lock_is_at(f->index_fd, f->index->dir) &&
+        folder_server_sees(f->server, f->index->files.paths, f->index->files.len)) {
         return SHOAL_OK;
     }
     leave_index(f);
@@ -332,12 +346,13 @@ static enum shoal_err open_index(struct folder *f, struct errbuf *why)
 
 /* --- sessions --------------------------------------------------------------------------------- */
 
-/* Joins the first server that no command with other models or providers is using. A command that is
- * busy tries its own server first, so that its console stays open. */
+/* Joins the first server that no command with other models, providers or mounts is using. A command
+ * that is busy tries its own server first, so that its console stays open. */
 static enum shoal_err join_server(struct folder *f, bool is_busy, struct errbuf *why)
 {
     const size_t first = is_busy ? (size_t)(f->server - f->servers) : 0;
     struct errbuf conflict = { 0 };
+    const char *remedy = "";
     for (size_t i = 0; i < FOLDER_SERVERS_MAX; i++) {
         struct folder_server *server = &f->servers[(first + i) % FOLDER_SERVERS_MAX];
         struct errbuf cause = { 0 };
@@ -345,6 +360,9 @@ static enum shoal_err join_server(struct folder *f, bool is_busy, struct errbuf 
         const enum shoal_err rc = folder_server_join(server, &f->joiner, &cause);
         if (rc == SHOAL_ECONFLICT) {
             conflict = cause;
+            remedy = server->has_other_mounts
+                         ? "containers with the same mounts share them"
+                         : "with `shoal config` all commands have the same settings";
             continue;
         }
         if (rc != SHOAL_OK) {
@@ -355,9 +373,8 @@ static enum shoal_err join_server(struct folder *f, bool is_busy, struct errbuf 
             leave_index(f);
             f->server = server;
             if (i > 0) {
-                cli_notef("%s, so this one gets a process and an index of its own; with `shoal "
-                          "config` all commands have the same settings",
-                          conflict.text);
+                cli_notef("%s, so this one gets a process and an index of its own; %s",
+                          conflict.text, remedy);
             }
         }
         return SHOAL_OK;
@@ -424,12 +441,25 @@ enum shoal_err folder_begin(struct folder *f, struct folder_session *session, st
     return rc;
 }
 
-bool folder_recover(struct folder *f, struct folder_session *session)
+static bool renews_with_other_server(struct folder *f, struct folder_session *session)
 {
     const struct folder_address before = session->address;
     struct errbuf why = { 0 };
     return folder_begin(f, session, &why) == SHOAL_OK &&
            strcmp(before.key, session->address.key) != 0;
+}
+
+/* A killed server may lose its connections before its lock. A request outlasts that moment, since
+ * it waits for a new connection. */
+bool folder_recover(struct folder *f, struct folder_session *session)
+{
+    if (renews_with_other_server(f, session)) {
+        return true;
+    }
+    return session->db != NULL &&
+           cli_fetch(CLI_ON(session->admin, NULL), "GET /collections", NULL, NULL, NULL) !=
+               SHOAL_OK &&
+           renews_with_other_server(f, session);
 }
 
 void folder_end(struct folder *f, struct folder_session *session)

@@ -36,6 +36,8 @@ SHOAL_MUST_CHECK enum shoal_err folder_new(const struct cli *cli, const char *co
 void folder_serve_assistant(struct folder *f);
 /* Asks for an index without other files. Call it before the first session. */
 void folder_want_own_index(struct folder *f);
+/* Says that the server will write to this resolved path. Call it before the first session. */
+SHOAL_MUST_CHECK enum shoal_err folder_will_write(struct folder *f, const char *path);
 /* End its sessions first. NULL is fine. */
 void folder_free(struct folder *f);
 const struct folder_files *folder_named(const struct folder *f);

@@ -1,6 +1,7 @@
 #include "client/cli/folders/folder_index.h"
 
 #include "client/cli/core/reply.h"
+#include "client/cli/folders/folder_mounts.h"
 #include "client/cli/folders/folder_settings.h"
 #include "client/cli/folders/folder_token.h"
 #include "sync/address.h"
@@ -135,6 +136,28 @@ bool folder_index_has_moved_to(const struct folder_index *index, const char *pat
     return strcmp(identity, index->identity) != 0;
 }
 
+static uint64_t origin_of(const struct folder_index *index)
+{
+    return folder_mounts_origin(index->files.paths, index->files.len);
+}
+
+/* A folder that was renamed outside a container has another origin, but keeps its identity. */
+bool folder_index_is_of_these_mounts(const struct folder_index *index)
+{
+    char identity[sizeof(index->identity)];
+    const uint64_t origin = origin_of(index);
+    identify(index->files.paths[0], identity, sizeof(identity));
+    return origin == 0 || index->origin == 0 || origin == index->origin ||
+           (identity[0] != '\0' && strcmp(identity, index->identity) == 0);
+}
+
+/* The server would fill any other index with the wrong files, or empty it. */
+static bool is_usable(const struct folder_indexes *all, const struct folder_index *index)
+{
+    return folder_index_is_of_these_mounts(index) &&
+           folder_server_sees(all->server, index->files.paths, index->files.len);
+}
+
 /* --- records ---------------------------------------------------------------------------------- */
 
 const struct json_type folder_name_type = { JSON_CHARS_TYPE(FOLDER_NAME_MAX) };
@@ -171,9 +194,11 @@ static enum shoal_err save(struct folder_index *index, struct errbuf *why)
     if (index->files.len == 1) {
         identify(index->files.paths[0], index->identity, sizeof(index->identity));
     }
+    index->origin = origin_of(index);
     json_begin_body(&w, &text, RECORD_BYTES_MAX);
     folder_files_put(&w, &index->files, true);
     JSON_ADD(&w, KV("identity", index->identity), KV("providers", index->providers),
+             KV("origin", index->origin),
              KV_LIST("lenders", index->lenders, FOLDER_LENDERS_MAX, folder_name_type));
     json_end_object(&w);
     TRY(text.failed);
@@ -202,6 +227,7 @@ static enum shoal_err parse(struct arena *arena, struct json_value record, struc
     out->files.include = keep(arena, cli_text(record, "include", ""), &ok);
     out->files.exclude = keep(arena, cli_text(record, "exclude", ""), &ok);
     out->providers = json_u64_or(record, "providers", 0);
+    out->origin = json_u64_or(record, "origin", 0);
     (void)json_copy_string(record, "identity", out->identity, sizeof(out->identity));
     for (struct json_iter it = json_iter(paths);
          ok && json_next(&it, NULL, &v) && json_string(v, &text);) {
@@ -394,7 +420,7 @@ static enum shoal_err add(struct folder_indexes *all, const struct folder_files 
 static struct folder_index *find(const struct folder_indexes *all, const struct folder_files *files)
 {
     struct folder_index *x = all->first;
-    while (x != NULL && !folder_files_equal(&x->files, files)) {
+    while (x != NULL && !(folder_files_equal(&x->files, files) && is_usable(all, x))) {
         x = x->next;
     }
     return x;
@@ -435,8 +461,10 @@ static struct folder_index *find_cover(const struct folder_indexes *all)
     struct folder_index *found = same;
     for (struct folder_index *x = all->first; same == NULL && x != NULL; x = x->next) {
         const bool is_allowed = providers == 0 || providers == x->providers;
-        found = is_allowed && !must_exclude(x, all->named) && covers(&x->files, all->named) ? x
-                                                                                            : found;
+        if (is_allowed && !must_exclude(x, all->named) && covers(&x->files, all->named) &&
+            is_usable(all, x)) {
+            found = x;
+        }
     }
     return found;
 }
@@ -469,7 +497,7 @@ static enum shoal_err choose(struct folder_indexes *all, struct folder_index **o
         }
         TRY(follow_move(all, x, why));
         if ((is_whole(all->named) || must_exclude(x, all->named)) &&
-            has_same_paths(&x->files, all->named)) {
+            has_same_paths(&x->files, all->named) && is_usable(all, x)) {
             x->files = *all->named;
             *out = x;
             return save(x, why);
@@ -484,9 +512,10 @@ enum shoal_err folder_indexes_choose(struct folder_indexes *all, struct folder_i
 {
     const uint64_t providers = folder_settings_providers();
     TRY(choose(all, out, why));
-    if ((*out)->providers == providers || !folder_files_equal(&(*out)->files, all->named)) {
+    const bool is_named = folder_files_equal(&(*out)->files, all->named);
+    if ((!is_named || (*out)->providers == providers) && (*out)->origin == origin_of(*out)) {
         return SHOAL_OK;
     }
-    (*out)->providers = providers;
+    (*out)->providers = is_named ? providers : (*out)->providers;
     return save(*out, why);
 }

@@ -32,6 +32,7 @@ struct folder_index {
     char identity[64]; /* of its only path, which a move keeps; empty: none */
     char lenders[FOLDER_LENDERS_MAX][FOLDER_NAME_MAX]; /* whose vectors it reuses; may be empty */
     uint64_t providers; /* of the last command that named all its files (folder_settings.h) */
+    uint64_t origin;    /* of its paths (folder_mounts.h); 0: not known */
     bool is_new;
 };
 
@@ -67,6 +68,8 @@ SHOAL_MUST_CHECK enum shoal_err folder_indexes_find_or_add(struct folder_indexes
                                                            struct folder_index **out,
                                                            struct errbuf *why);
 bool folder_index_has_moved_to(const struct folder_index *index, const char *path);
+/* Returns false if the index is that of other folders, which were mounted at its paths. */
+bool folder_index_is_of_these_mounts(const struct folder_index *index);
 /* Returns whether a running command uses the index. */
 bool folder_index_is_used(const struct folder_index *index);
 /* Writes a path or a part of one, with %XX for '%', control characters and what is not UTF-8. */

@@ -5,7 +5,9 @@
 #include "base/old_glibc.h"
 #include "base/rand.h"
 #include "base/sibling.h"
+#include "base/unix_socket.h"
 #include "client/cli/core/cli.h"
+#include "client/cli/folders/folder_mounts.h"
 #include "client/cli/folders/folder_settings.h"
 #include "client/cli/folders/settings_file.h"
 
@@ -26,9 +28,12 @@
 #define GRANTS_BEGIN (INT64_C(1) << 62)
 #define REQUEST_TIMEOUT_MS 3600000
 #define LINE_BYTES_MAX 512
-#define ANY_PORT "127.0.0.1:0"
+#define SOCKET "socket"
 /* The server finds its description of the lock file here (server/process/supervisor.h). */
 #define SERVER_LOCK_FD 3
+#define SERVER_INBOX_FD 4
+/* It gets its standard output, its standard error and those two. */
+#define SERVER_FDS_LEN 4
 
 /* --- files ------------------------------------------------------------------------------------ */
 
@@ -62,24 +67,32 @@ static bool write_file(const struct folder_server *s, const char *name, struct s
     return fd >= 0 && close(fd) == 0 && is_written;
 }
 
-static bool take_word(const char *line, const char *before, char out[FOLDER_ADDRESS_MAX])
+static bool read_file(const struct folder_server *s, const char *name, struct buf *out)
 {
-    const char *at = strstr(line, before);
-    if (at == NULL) {
-        return false;
-    }
-    at += strlen(before);
-    return snprintf(out, FOLDER_ADDRESS_MAX, "%.*s", (int)strcspn(at, " \n"), at) <
-           FOLDER_ADDRESS_MAX;
+    const struct disk *disk = disk_real();
+    char path[DISK_PATH_MAX];
+    return disk_join(path, sizeof(path), s->dir, name) == SHOAL_OK &&
+           disk->read_whole(disk->arg, path, out, NULL) == SHOAL_OK;
 }
 
-static bool read_address(struct folder_server *s)
+/* Sets s->address to that of the server that runs, and gives its record, which lies in `room`.
+ * Returns false if an earlier version has started it. */
+static bool read_record(struct folder_server *s, struct buf *room, struct slice *out)
 {
-    char line[LINE_BYTES_MAX];
-    read_end(s, "ready", line, sizeof(line));
+    s->address.dir = s->dir;
     read_end(s, "key", s->address.key, sizeof(s->address.key));
-    return strchr(line, '\n') != NULL && take_word(line, " http=", s->address.http) &&
-           take_word(line, " nng=tcp://", s->address.nng) && digest_is_hex(s->address.key);
+    buf_reset(room);
+    const bool is_its = digest_is_hex(s->address.key) && read_file(s, "record", room) &&
+                        slice_begins(buf_slice(room), s->address.key);
+    *out = is_its ? buf_part(room, DIGEST_HEX_LEN, room->len - DIGEST_HEX_LEN) : SLICE_LIT("");
+    return is_its;
+}
+
+static bool is_ready(const struct folder_server *s)
+{
+    char end[2];
+    read_end(s, "output", end, sizeof(end));
+    return end[0] == '\n';
 }
 
 /* --- locks ------------------------------------------------------------------------------------ */
@@ -167,7 +180,6 @@ struct folder_launch {
     char program[DISK_PATH_MAX];
     char version[LINE_BYTES_MAX];           /* with the program's time; strverscmp() orders these */
     const struct folder_settings *settings; /* NULL: it is a bare server */
-    char http[FOLDER_ADDRESS_MAX];
 };
 
 static enum shoal_err plan_launch(struct folder_launch *l, struct errbuf *why)
@@ -176,7 +188,7 @@ static enum shoal_err plan_launch(struct folder_launch *l, struct errbuf *why)
                                            .does = "keeps a folder's index",
                                            .variable = SIBLING_SHOALD_VARIABLE };
     struct stat st;
-    *l = (struct folder_launch){ .http = ANY_PORT };
+    *l = (struct folder_launch){ .settings = NULL };
     const enum shoal_err rc = sibling_find(&shoald, l->program, sizeof(l->program), why);
     (void)snprintf(l->version, sizeof(l->version), "%s %lld", shoal_version(),
                    rc == SHOAL_OK && stat(l->program, &st) == 0 ? (long long)st.st_mtime : 0);
@@ -184,21 +196,22 @@ static enum shoal_err plan_launch(struct folder_launch *l, struct errbuf *why)
 }
 
 /* The server gets a session of its own and none of this process's descriptors, since it may outlive
- * this command. `fds` become its standard output, its standard error and its lock. It runs after
- * fork(), so it calls only what a signal handler may call. It returns if it has failed. */
-static void become_server(bool keeps_cwd, char *const *argv, char *const *envp, const int fds[3])
+ * this command. `fds` are ascending, and get the numbers from 1 on. It runs after fork(), so it
+ * calls only what a signal handler may call. It returns if it has failed. */
+static void become_server(bool keeps_cwd, char *const *argv, char *const *envp,
+                          const int fds[SERVER_FDS_LEN])
 {
     sigset_t none;
     if (setsid() < 0 || (!keeps_cwd && chdir("/") != 0)) {
         return;
     }
-    for (int i = 0; i < 3; i++) {
+    for (int i = 0; i < SERVER_FDS_LEN; i++) {
         /* A descriptor that has its number already would keep O_CLOEXEC. */
         if (dup2(fds[i], STDOUT_FILENO + i) < 0 || fcntl(STDOUT_FILENO + i, F_SETFD, 0) != 0) {
             return;
         }
     }
-    closefrom(SERVER_LOCK_FD + 1);
+    closefrom(SERVER_FDS_LEN + 1);
     (void)close(STDIN_FILENO);
     (void)sigemptyset(&none);
     if (open("/dev/null", O_RDONLY) == STDIN_FILENO && sigprocmask(SIG_SETMASK, &none, NULL) == 0) {
@@ -210,16 +223,20 @@ static void become_server(bool keeps_cwd, char *const *argv, char *const *envp, 
  * a drive from being unmounted, but settings may have relative paths. Returns an errno value, or 0.
  */
 static int spawn(struct folder_server *s, struct folder_launch *l, const char *key,
-                 const int fds[3])
+                 const int fds[SERVER_FDS_LEN])
 {
     static const char failure[] = "the program shoald cannot be run\n";
     char data[DISK_PATH_MAX + 16];
-    char http[FOLDER_ADDRESS_MAX + 16];
+    char url[FOLDER_URL_MAX];
+    char nng[FOLDER_URL_MAX + 8];
+    char http[32];
     char read_key[DIGEST_HEX_LEN + 1]; /* It overrules one in a file of options. */
     char own[4][DIGEST_HEX_LEN + 32];
     digest_of(key, strlen(key), read_key);
     (void)snprintf(data, sizeof(data), "--data=%s/data", s->dir);
-    (void)snprintf(http, sizeof(http), "--http=http://%s", l->http);
+    (void)snprintf(http, sizeof(http), "--http=http:///dev/fd/%d", SERVER_INBOX_FD);
+    folder_address_url(&s->address, url);
+    (void)snprintf(nng, sizeof(nng), "--nng=%s", url);
     (void)snprintf(own[0], sizeof(own[0]), "SHOALD_API_KEY=%s", key);
     (void)snprintf(own[1], sizeof(own[1]), "SHOALD_CLUSTER_SECRET=%s", key);
     (void)snprintf(own[2], sizeof(own[2]), "SHOAL_USERS_LOCK_FD=%d", SERVER_LOCK_FD);
@@ -230,7 +247,7 @@ static int spawn(struct folder_server *s, struct folder_launch *l, const char *k
                            s->is_bare ? "--roles=gateway,node,catalog"
                                       : "--roles=gateway,node,catalog,generator",
                            "--name=folder",
-                           "--nng=tcp://127.0.0.1:0",
+                           nng,
                            "--advertise=off",
                            "--source-roots=/",
                            "--publication-roots=any",
@@ -268,10 +285,10 @@ static enum shoal_err tell_end(const struct folder_server *s, struct errbuf *why
                    before == NULL ? text : before + 1, s->dir);
 }
 
-static enum shoal_err await_address(struct folder_server *s, struct errbuf *why)
+static enum shoal_err await_ready(const struct folder_server *s, struct errbuf *why)
 {
     const uint64_t deadline_ns = clock_mono_ns(s->clock) + WAIT_NS;
-    while (!read_address(s)) {
+    while (!is_ready(s)) {
         if (!is_running(s) || clock_mono_ns(s->clock) > deadline_ns) {
             return tell_end(s, why);
         }
@@ -280,88 +297,79 @@ static enum shoal_err await_address(struct folder_server *s, struct errbuf *why)
     return SHOAL_OK;
 }
 
-static bool write_record(const struct folder_server *s, const struct folder_launch *l,
-                         const char *key)
+/* Writes what the server is started with, and a new key. After a failure errno says why. The
+ * directory may lie inside a folder, and must not become a part of its index. */
+static bool write_files(struct folder_server *s, const struct folder_launch *l)
 {
-    struct buf text;
-    buf_init(&text, SETTINGS_BYTES_MAX);
-    (void)buf_append_str(&text, key);
-    if (l->settings != NULL) {
-        (void)buf_append_slice(&text, buf_slice(&l->settings->record));
-    }
-    errno = ENOMEM;
-    const bool ok = text.failed == SHOAL_OK && write_file(s, "started", buf_slice(&text));
-    buf_release(&text);
-    return ok;
-}
-
-/* Starts a server in the place of any that runs, and waits until it is ready. The directory may lie
- * inside a folder, and must not become a part of its index. */
-static enum shoal_err start(struct folder_server *s, struct folder_launch *l, struct errbuf *why)
-{
-    static const char *const names[] = { "ready", "log", "lock" };
     const struct rand_source *source = rand_system();
     uint8_t bytes[DIGEST_LEN];
-    char key[DIGEST_HEX_LEN + 1];
-    int fds[3] = { -1, -1, -1 };
-    TRY(end_server(s, why));
+    SCOPED(buf_release) struct buf record = buf_make(SETTINGS_BYTES_MAX);
+    SCOPED(buf_release) struct buf mounts = buf_make(FOLDER_MOUNTS_BYTES_MAX);
     source->fill(source->arg, bytes, sizeof(bytes));
-    digest_of(bytes, sizeof(bytes), key);
-    bool ok = write_file(s, ".shoalignore", SLICE_LIT("*\n")) &&
-              write_file(s, "key", slice_from_str(key)) &&
-              write_file(s, "program", slice_from_str(l->version)) && write_record(s, l, key);
-    for (size_t i = 0; i < 3 && ok; i++) {
-        fds[i] = open_file(s, names[i], O_WRONLY | O_CREAT | O_TRUNC | O_APPEND);
-        ok = fds[i] >= 0;
+    s->address.dir = s->dir;
+    digest_of(bytes, sizeof(bytes), s->address.key);
+    (void)buf_append_str(&record, s->address.key);
+    if (l->settings != NULL) {
+        (void)buf_append_slice(&record, buf_slice(&l->settings->record));
     }
-    ok = ok && folder_lock_set(fds[2], F_OFD_SETLK, LOCK_SERVER, F_WRLCK);
-    const int error = ok ? spawn(s, l, key, fds) : errno;
-    for (size_t i = 0; i < 3 && fds[i] >= 0; i++) {
-        (void)close(fds[i]);
+    if (record.failed != SHOAL_OK || folder_mounts_read(&mounts) != SHOAL_OK) {
+        errno = ENOMEM;
+        return false;
     }
-    return error == 0 ? await_address(s, why)
-                      : err_errno(why, error, "cannot start shoald in %s", s->dir);
+    return write_file(s, ".shoalignore", SLICE_LIT("*\n")) &&
+           write_file(s, "key", slice_from_str(s->address.key)) &&
+           write_file(s, "program", slice_from_str(l->version)) &&
+           write_file(s, "record", buf_slice(&record)) &&
+           write_file(s, "mounts", buf_slice(&mounts));
 }
 
-/* A browser keeps the console's conversations by its address. */
-static enum shoal_err start_at_last_port(struct folder_server *s, struct folder_launch *l,
-                                         struct errbuf *why)
+/* Opens what the server inherits. The caller closes `fds`, also after a failure. */
+static enum shoal_err open_fds(const struct folder_server *s, int fds[SERVER_FDS_LEN],
+                               struct errbuf *why)
 {
-    read_end(s, "http", l->http, sizeof(l->http));
-    enum shoal_err rc = l->http[0] == '\0' ? SHOAL_EUNAVAILABLE : start(s, l, why);
-    if (rc != SHOAL_EUNAVAILABLE) {
-        return rc;
+    static const char *const names[] = { "output", "log", "lock" };
+    char path[DISK_PATH_MAX];
+    for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
+        fds[i] = open_file(s, names[i], O_WRONLY | O_CREAT | O_TRUNC | O_APPEND);
+        if (fds[i] < 0) {
+            return err_errno(why, errno, "cannot start shoald in %s", s->dir);
+        }
     }
-    err_clear(why);
-    memcpy(l->http, ANY_PORT, sizeof(ANY_PORT));
-    rc = start(s, l, why);
-    return rc != SHOAL_OK || write_file(s, "http", slice_from_str(s->address.http))
-               ? rc
-               : err_errno(why, errno, "%s/http", s->dir);
+    TRY(disk_join(path, sizeof(path), s->dir, FOLDER_INBOX));
+    TRY_PREFIX(unix_inbox_open(path, &fds[SERVER_INBOX_FD - 1], why), why,
+               "the indexes need a file system with Unix sockets; set XDG_DATA_HOME to one");
+    return folder_lock_set(fds[SERVER_LOCK_FD - 1], F_OFD_SETLK, LOCK_SERVER, F_WRLCK)
+               ? SHOAL_OK
+               : err_errno(why, errno, "cannot lock %s/lock", s->dir);
+}
+
+/* Starts a server in the place of any that runs, and waits until it is ready. It replaces the
+ * sockets that one has left behind. */
+static enum shoal_err start(struct folder_server *s, struct folder_launch *l, struct errbuf *why)
+{
+    int fds[SERVER_FDS_LEN] = { -1, -1, -1, -1 };
+    TRY(end_server(s, why));
+    if (!write_files(s, l)) {
+        return err_errno(why, errno, "cannot start shoald in %s", s->dir);
+    }
+    const enum shoal_err rc = open_fds(s, fds, why);
+    const int error = rc == SHOAL_OK ? spawn(s, l, s->address.key, fds) : 0;
+    for (size_t i = 0; i < SERVER_FDS_LEN && fds[i] >= 0; i++) {
+        (void)close(fds[i]);
+    }
+    TRY(rc);
+    return error == 0 ? await_ready(s, why)
+                      : err_errno(why, error, "cannot start shoald in %s", s->dir);
 }
 
 /* --- sharing ---------------------------------------------------------------------------------- */
 
-/* Returns the record of the server at s->address, which lies in `room`, or an empty one. */
-static struct slice read_record(const struct folder_server *s, struct buf *room)
-{
-    const struct disk *disk = disk_real();
-    char path[DISK_PATH_MAX + 16];
-    (void)snprintf(path, sizeof(path), "%s/started", s->dir);
-    buf_reset(room);
-    const bool is_its = disk->read_whole(disk->arg, path, room, NULL) == SHOAL_OK &&
-                        room->len > DIGEST_HEX_LEN &&
-                        memcmp(room->data, s->address.key, DIGEST_HEX_LEN) == 0;
-    return is_its ? buf_part(room, DIGEST_HEX_LEN, room->len - DIGEST_HEX_LEN) : SLICE_LIT("");
-}
-
-/* A server without a record, such as a bare one, serves no command's settings. `room` holds the
- * names of the result. */
+/* A server without a record, such as a bare one, serves no command's settings. The names of the
+ * result point into the record. */
 static struct settings_difference compare(const struct folder_server *s,
-                                          const struct folder_launch *l, struct buf *room)
+                                          const struct folder_launch *l, struct slice record)
 {
     char text[LINE_BYTES_MAX];
-    const struct slice record = read_record(s, room);
     struct settings_difference d = folder_settings_compare(l->settings, record);
     d.is_outdated |= record.len == 0;
     read_end(s, "program", text, LINE_BYTES_MAX);
@@ -369,10 +377,13 @@ static struct settings_difference compare(const struct folder_server *s,
     return d;
 }
 
-/* Returns a variable that keeps the command from using the server, or an empty name. */
+/* Returns what keeps the command from using the server, such as a variable, or an empty name. */
 static struct slice find_obstacle(const struct folder_server *s, const struct folder_joiner *joiner,
                                   const struct settings_difference *d)
 {
+    if (s->has_other_mounts) {
+        return SLICE_LIT("what is mounted at these paths");
+    }
     if (d->lacked[SETTING_PROVIDER].len > 0) {
         return d->lacked[SETTING_PROVIDER];
     }
@@ -415,13 +426,15 @@ static enum shoal_err share_or_start(struct folder_server *s, const struct folde
 {
     const struct folder_address before = s->address;
     const bool was_joined = s->has_joined;
-    s->has_joined = false;
+    SCOPED(buf_release) struct buf room = buf_make(SETTINGS_BYTES_MAX);
+    struct slice record;
+    s->has_joined = s->has_other_mounts = false;
     s->has_its_providers = true;
-    if (!is_running(s) || await_address(s, NULL) != SHOAL_OK) {
-        return start_at_last_port(s, l, why);
+    if (!is_running(s) || (read_record(s, &room, &record) && await_ready(s, NULL) != SHOAL_OK)) {
+        return start(s, l, why);
     }
-    SCOPED(buf_release) struct buf record = buf_make(SETTINGS_BYTES_MAX);
-    const struct settings_difference d = compare(s, l, &record);
+    s->has_other_mounts = !folder_server_sees(s, joiner->paths, joiner->paths_len);
+    const struct settings_difference d = compare(s, l, record);
     const struct slice obstacle = find_obstacle(s, joiner, &d);
     const bool is_busy = folder_lock_held(s->lock_fd, LOCK_BUSY) != F_UNLCK;
     const bool is_new = !was_joined || strcmp(before.key, s->address.key) != 0;
@@ -433,7 +446,7 @@ static enum shoal_err share_or_start(struct folder_server *s, const struct folde
                        (int)obstacle.len, obstacle.data);
     }
     if (d.is_outdated || obstacle.len > 0 || (is_new && prefers_own(s, joiner, &d, is_busy))) {
-        return start_at_last_port(s, l, why);
+        return start(s, l, why);
     }
     s->has_its_providers = d.surplus[SETTING_PROVIDER].len == 0;
     return SHOAL_OK;
@@ -507,6 +520,12 @@ enum shoal_err folder_server_join(struct folder_server *s, const struct folder_j
     }
 }
 
+bool folder_server_sees(const struct folder_server *s, const char *const *paths, size_t len)
+{
+    SCOPED(buf_release) struct buf mounts = buf_make(FOLDER_MOUNTS_BYTES_MAX);
+    return read_file(s, "mounts", &mounts) && folder_mounts_agree(buf_slice(&mounts), paths, len);
+}
+
 /* Without the lock, other commands only go to a further server. */
 void folder_server_grant(const struct folder_server *s, uint64_t files)
 {
@@ -524,11 +543,13 @@ void folder_server_leave(const struct folder_server *s)
 enum shoal_err folder_server_visit(struct folder_server *s, struct shoal **out, struct errbuf *why)
 {
     struct folder_launch l;
+    SCOPED(buf_release) struct buf room = buf_make(SETTINGS_BYTES_MAX);
+    struct slice record;
     *out = NULL;
     TRY(enter(s, why));
     TRY(plan_launch(&l, why));
-    s->is_bare = !is_running(s);
-    TRY(s->is_bare ? start(s, &l, why) : await_address(s, why));
+    s->is_bare = !is_running(s) || !read_record(s, &room, &record);
+    TRY(s->is_bare ? start(s, &l, why) : await_ready(s, why));
     return folder_server_connect(s, s->address.key, out, why);
 }
 
@@ -543,8 +564,9 @@ enum shoal_err folder_server_stop_outdated(struct folder_server *s, struct errbu
     const uint64_t deadline_ns = clock_mono_ns(s->clock) + PATIENCE_NS;
     SCOPED(buf_release) struct buf room = buf_make(SETTINGS_BYTES_MAX);
     while (folder_server_is_running(s)) {
+        struct slice record;
         TRY(enter(s, why));
-        if (!read_address(s) || !folder_settings_are_outdated(read_record(s, &room))) {
+        if (read_record(s, &room, &record) && !folder_settings_are_outdated(record)) {
             return SHOAL_OK;
         }
         if (folder_lock_held(s->lock_fd, LOCK_BUSY) == F_UNLCK ||
@@ -557,13 +579,18 @@ enum shoal_err folder_server_stop_outdated(struct folder_server *s, struct errbu
     return SHOAL_OK;
 }
 
+void folder_address_url(const struct folder_address *a, char out[FOLDER_URL_MAX])
+{
+    (void)snprintf(out, FOLDER_URL_MAX, "ipc://%s/" SOCKET, a->dir);
+}
+
 enum shoal_err folder_server_connect(const struct folder_server *s, const char *key,
                                      struct shoal **out, struct errbuf *why)
 {
     const struct shoal_options options = { .api_key = key, .timeout_ms = REQUEST_TIMEOUT_MS };
-    char url[FOLDER_ADDRESS_MAX + 16];
+    char url[FOLDER_URL_MAX];
     char text[SHOAL_WHY_MAX];
-    (void)snprintf(url, sizeof(url), "shoal://%s", s->address.nng);
+    folder_address_url(&s->address, url);
     const int status = shoal_open(url, &options, out, text);
     return status == SHOAL_E_OK ? SHOAL_OK : err_set(why, (enum shoal_err)status, "%s", text);
 }

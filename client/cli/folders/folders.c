@@ -1,6 +1,7 @@
 /* shoal folders and shoal forget: they list, open and erase the indexes of the user's folders, and
  * stop their server. */
 #include "client/cli/core/command.h"
+#include "client/cli/folders/folder_port.h"
 #include "client/cli/folders/migrate/earlier_index.h"
 #include "client/cli/folders/refresh.h"
 
@@ -135,6 +136,7 @@ static struct folder_row describe(struct shoal *db, const struct folder_index *i
     for (size_t i = 0; i < index->files.len; i++) {
         row.state = access(index->files.paths[i], F_OK) != 0 ? "away" : row.state;
     }
+    row.state = folder_index_is_of_these_mounts(index) ? row.state : "away";
     return row;
 }
 
@@ -245,18 +247,20 @@ static enum shoal_err stop(const struct cli *cli, struct folders_visit *v, struc
     return rc;
 }
 
-/* None of the values has a character that JSON escapes. */
 static int run_open(struct cli *cli)
 {
     const struct folder_session *s = cli->session;
     struct errbuf why = { 0 };
+    char url[FOLDER_URL_MAX];
+    SCOPED(folder_port_close) struct folder_port port = { .url = "" };
     SCOPED(buf_release) struct buf line = buf_make(CLI_PATH_MAX);
     do {
         CLI_TRY(
             cli_report(folder_await(cli, cli->session, &(struct folder_wait){ 0 }, &why), &why));
-        printf("{\"url\":\"shoal://%s\",\"http\":\"http://"
-               "%s\",\"key\":\"%s\",\"collection\":\"%s\"}\n",
-               s->address.nng, s->address.http, s->token, s->collection);
+        CLI_TRY(cli_report(folder_port_serve(&port, s, false, &why), &why));
+        folder_address_url(&s->address, url);
+        CLI_TRY(cli_print_object(JSON_KVS(KV("url", url), KV("http", port.url), KV("key", s->token),
+                                          KV("collection", s->collection))));
         (void)fflush(stdout);
     } while (cli_read_line(&line));
     return CLI_OK;

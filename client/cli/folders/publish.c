@@ -2,7 +2,7 @@
 #include "client/cli/admin/publication.h"
 #include "client/cli/folders/refresh.h"
 
-/* From then on, commands would take the folder for the publication. */
+/* A folder cannot be the address, since commands would then take it for the publication. */
 static int check_address(const struct cli *cli, const char *address)
 {
     const struct folder_files *named = folder_named(cli->folder);
@@ -17,7 +17,7 @@ static int check_address(const struct cli *cli, const char *address)
             return cli_fail("a folder cannot be its own publication; name another directory");
         }
     }
-    return CLI_OK;
+    return cli_report(folder_will_write(cli->folder, path), NULL);
 }
 
 /* A publication has all of an index, so the folder gets one without other files. The session's

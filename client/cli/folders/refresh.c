@@ -5,6 +5,22 @@
 
 #include <stdio.h>
 #include <string.h>
+#include <wchar.h>
+
+/* The server ends with its container, which may be that of another command. Then the command is
+ * repeated, unless it has printed something: that gives the stream an orientation. */
+static int run_again_if_cut_off(const struct cli *cli, int (*run)(struct cli *cli))
+{
+    struct cli first = *cli;
+    struct cli second = *cli;
+    const int code = run(&first);
+    if (code != CLI_FAILED || cli->session->db == NULL || fwide(stdout, 0) != 0 ||
+        !folder_recover(cli->folder, cli->session)) {
+        return code;
+    }
+    cli_note("the background process has ended, so the command runs again with a new one");
+    return run(&second);
+}
 
 int cli_run_on_paths(const struct cli *cli, const char *const *paths, size_t len,
                      int (*run)(struct cli *cli))
@@ -21,7 +37,7 @@ int cli_run_on_paths(const struct cli *cli, const char *const *paths, size_t len
     own.words = words;
     own.session = &session;
     const enum shoal_err rc = folder_new(cli, paths, len, &own.folder, &why);
-    const int code = rc == SHOAL_OK ? run(&own) : cli_fail(err_why(&why, rc));
+    const int code = rc == SHOAL_OK ? run_again_if_cut_off(&own, run) : cli_fail(err_why(&why, rc));
     (void)fflush(stdout);
     folder_end(own.folder, &session);
     folder_free(own.folder);

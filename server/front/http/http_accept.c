@@ -13,6 +13,7 @@
 #include "base/hash.h"
 #include "base/mem.h"
 #include "base/remote_host.h"
+#include "base/unix_socket.h"
 #include "wire/activation.h"
 
 #include <assert.h>
@@ -205,6 +206,24 @@ static void hand_over(struct http_server *s, int fd, const struct sockaddr *name
 
 /* --- the thread ------------------------------------------------------------------------------- */
 
+/* Works as listening_accept. A path as the address is that of an inbox (http_listen.c). */
+static int next_connection(struct http_server *s, struct sockaddr *name, socklen_t *len)
+{
+    if (s->config.lent != NULL) {
+        return activation_accept(s->config.lent, name, len);
+    }
+    if (s->address[0] != '/') {
+        return listening_accept(&s->listening, name, len);
+    }
+    const int fd = unix_inbox_receive(s->listening.fd);
+    if (fd >= 0 && getpeername(fd, name, len) != 0) {
+        (void)close(fd);
+        errno = ECONNABORTED;
+        return -1;
+    }
+    return fd;
+}
+
 /* False when memory or descriptors ran out, or a lent socket is left to the next process. */
 static bool accept_one(struct http_server *s)
 {
@@ -217,8 +236,7 @@ static bool accept_one(struct http_server *s)
     if (poll(polled, 2, -1) < 0) {
         return errno == EINTR;
     }
-    const int fd = lent != NULL ? activation_accept(lent, (struct sockaddr *)&name, &len)
-                                : listening_accept(&s->listening, (struct sockaddr *)&name, &len);
+    const int fd = next_connection(s, (struct sockaddr *)&name, &len);
     if (fd < 0) {
         return errno != EMFILE && errno != ENFILE && errno != ENOMEM && errno != ENOBUFS &&
                errno != ESHUTDOWN;

@@ -5,6 +5,7 @@
 
 #include <arpa/inet.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <netdb.h>
 #include <netinet/in.h>
 #include <stdio.h>
@@ -12,6 +13,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#define INBOX "/dev/fd/"
 #define BACKLOG 1024
 #define HOST_MAX 256
 #define PORT_MAX 65535 /* getaddrinfo() cuts off what is over it */
@@ -84,10 +86,28 @@ static enum shoal_err print_name(int fd, char *out, size_t out_len, struct errbu
     return SHOAL_OK;
 }
 
+/* The server of folders has no port. It inherits an inbox (base/unix_socket.h). */
+static enum shoal_err take_inbox(const char *address, struct listening *out, struct errbuf *why)
+{
+    const int fd = (int)strtol(address + strlen(INBOX), NULL, 10);
+    int type = 0;
+    socklen_t len = sizeof(type);
+    if (getsockopt(fd, SOL_SOCKET, SO_TYPE, &type, &len) != 0 || type != SOCK_DGRAM ||
+        fcntl(fd, F_SETFD, FD_CLOEXEC) != 0) {
+        return err_set(why, SHOAL_EINVAL, "%s is no datagram socket; give HOST:PORT", address);
+    }
+    *out = (struct listening){ .fd = fd, .sockets = { fd }, .len = 1 };
+    return SHOAL_OK;
+}
+
 enum shoal_err http__listen(const char *address, struct listening *out, char *printed,
                             size_t printed_len, struct errbuf *why)
 {
     SCOPED(freeaddrinfo) struct addrinfo *all = NULL;
+    if (slice_begins(slice_from_str(address), INBOX)) {
+        (void)snprintf(printed, printed_len, "%s", address);
+        return take_inbox(address, out, why);
+    }
     TRY(resolve(address, &all, why));
     const int error = listening_open(out, all, BACKLOG);
     if (error != 0) {

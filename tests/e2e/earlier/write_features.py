@@ -123,7 +123,7 @@ def write_folder(folder, provider):
     user = user_of(folder / "user", provider)
     user.run("--wait", "search", "./notes", "harbour")
     until(lambda: not user.servers())
-    for of_that_run in "log", "key", "ready":
+    for of_that_run in "log", "key", "ready", "output", "mounts", "inbox":
         (user.index() / of_that_run).unlink(missing_ok=True)
 
 

@@ -154,6 +154,12 @@ static enum shoal_err take_snapshot(const struct earlier_index *index, const str
     struct folder_server server;
     struct shoal *db = NULL;
     SCOPED(cli_reply_release) struct cli_reply reply = { 0 };
+    TRY(disk_join(path, PATH_MAX, index->dir, FOLDER_INBOX));
+    const bool has_inbox = access(path, F_OK) == 0;
+    path[0] = '\0';
+    if (!has_inbox && earlier_index_is_used(index)) { /* It cannot be reached or stopped. */
+        return err_set(why, SHOAL_EBUSY, "a shoald of that version still serves it; end that");
+    }
     folder_server_init(&server, index->dir, clock);
     enum shoal_err rc = folder_server_visit(&server, &db, why);
     if (rc == SHOAL_OK &&
