@@ -286,13 +286,14 @@ def test_users_are_not_sent_to_c_sources():
 def packed_cells(text):
     """The cells of tables that have several figures with semicolons between them."""
     text = re.sub(r"`[^`\n]*`", "code", re.sub(r"\[([^]]*)\]\([^)]*\)", r"\1", text))
-    cells = [cell.strip() for row in re.findall(r"^\|(.*)\|$", text, re.M) for cell in row.split("|")]
+    rows = re.findall(r"^\|(.*)\|$", text, re.M)
+    cells = [cell.strip() for row in rows for cell in row.split("|")]
     return [cell for cell in cells
             if sum(bool(FIGURE.fullmatch(part)) for part in cell.split("; ")) > 1]
 
 
 def test_packed_cells_are_recognised():
-    table = "| 1.11; 3.82 | [16 MiB](a.md); 64 KiB | 0.67 to 1.40 | `1; 2` | 400; nothing is written |"
+    table = "| 1.11; 3.82 | [16 MiB](a.md); 64 KiB | 0.67 to 1.40 | `1; 2` | 400; no write |"
     assert packed_cells(table) == ["1.11; 3.82", "16 MiB; 64 KiB"]
 
 
