@@ -15,8 +15,14 @@ const SHORT = 10;
  */
 function pager({ first, length, total, hasNext }, turn) {
   if (first === 0 && !hasNext) return null;
-  const back = iconButton("left", "Previous entries", () => first > 0 && turn(-1));
-  const forth = iconButton("right", "Next entries", () => hasNext && turn(1));
+  /** @param {1 | -1} step */
+  async function turnToTop(step) {
+    const list = back.closest(".stack");
+    await turn(step);
+    if (list && list.getBoundingClientRect().top < 0) list.scrollIntoView();
+  }
+  const back = iconButton("left", "Previous entries", () => first > 0 && turnToTop(-1));
+  const forth = iconButton("right", "Next entries", () => hasNext && turnToTop(1));
   back.ariaDisabled = String(first === 0);
   forth.ariaDisabled = String(!hasNext);
   const range = `${number(first + 1)}–${number(first + length)}`;

@@ -2,7 +2,7 @@
 //
 // A view looks at the server every few seconds while its tab is visible, and at once when the user comes
 // back to the tab, when the server answers again, and after a change that the console has made.
-import { ApiError, call, connectionEvents, request } from "./api.js";
+import { call, connectionEvents, request } from "./api.js";
 import { fill, h } from "./dom.js";
 import { time } from "./format.js";
 import { button, failure, messageOf, notice, refill } from "./widgets.js";
@@ -142,16 +142,24 @@ export async function live({ load, draw, ...pace }) {
   let shown;
   let loadedAt = 0;
   let looks = 0;
-  const age = () => loadedAt > 0 && h("small.line", {}, `This shows the state of ${time(loadedAt)}.`);
   /** @param {Child[]} children */
   function tell(...children) {
     const told = h("div", {}, children);
     if (told.textContent !== state.textContent) fill(state, [...told.childNodes]);
   }
+  /**
+   * base.css hides this while the notice about the connection says the same for the whole page.
+   * @param {Tone} tone
+   * @param {string} reason
+   */
+  function outdated(tone, reason) {
+    const age = h("small.line", {}, `This shows the state of ${time(loadedAt)}.`);
+    return content.hasChildNodes() && h("div.outdated", {}, notice(tone, reason, age));
+  }
   async function update() {
     const look = ++looks;
     const isLast = () => look === looks && !pace.signal.aborted;
-    const slow = () => isLast() && !isLost && tell(notice("warn", "The server is slow to answer.", age()));
+    const slow = () => isLast() && tell(outdated("warn", "The server is slow to answer."));
     const timer = setTimeout(slow, PATIENCE_MS);
     try {
       const data = await load();
@@ -164,17 +172,16 @@ export async function live({ load, draw, ...pace }) {
       tell();
     } catch (error) {
       if (!isLast()) return;
-      const isTold = isLost && error instanceof ApiError && error.status === 0;
-      if (loadedAt === 0) tell(failure(error));
-      else tell(!isTold && notice("bad", messageOf(error), age()));
+      tell(loadedAt === 0 ? failure(error) : outdated("bad", messageOf(error)));
     } finally {
       clearTimeout(timer);
     }
   }
   function offerUpdate() {
-    const reason = `As of ${time(loadedAt)}. To spare your limits, this does not refresh by itself.`;
-    if (!state.hasChildNodes() && content.hasChildNodes())
-      tell(h("div.row", {}, h("small", {}, reason), button("Refresh", update)));
+    if (state.querySelector("button") || !(state.hasChildNodes() || content.hasChildNodes())) return;
+    const reason = "To spare your limits, this does not refresh by itself.";
+    const age = loadedAt > 0 && `As of ${time(loadedAt)}. `;
+    state.append(h("div.row", {}, h("small", {}, age, reason), button("Refresh", update)));
   }
   await update();
   watch(pace, update, offerUpdate);
