@@ -17,7 +17,7 @@ import numpy
 import pyarrow
 import pyarrow.parquet
 import pytest
-from shoald import BIN, Shoald
+from shoald import BIN, Shoald, until
 from test_transfer import shoal
 
 type Point = dict[str, Any]
@@ -314,6 +314,28 @@ def test_matrices_at_once_take_turns(c: Importer) -> None:
             assert b"waiting for another import" in said
             assert b"the numbers begin at 4000" in second.communicate()[1]
     assert c.column("vector") == [A] * 4000 + [B, B]
+
+
+@pytest.mark.parametrize("others", [[4097], [4102], [4097, 4099]])
+def test_a_matrix_gives_way_to_a_writer_elsewhere(c: Importer, others: list[int]) -> None:
+    """The second block has the numbers 4096 to 4099. A block that overlaps it may so far have only
+    its last number, which can lie behind those."""
+    url = "shoal://" + c.server.nng.removeprefix("tcp://")
+    command = [BIN / "shoal", "--url", url, "--distance", "Dot", "import", "c", "--format", "npy"]
+    matrix = saved(lambda file: numpy.save(file, numpy.array([A] * 4100)))
+    with Popen(command, stdin=PIPE, stderr=PIPE) as first:
+        assert first.stdin
+        first.stdin.write(matrix[:-4])
+        first.stdin.flush()
+        count = ("POST", "/collections/c/points/count", {})
+        until(lambda: c.server.call(*count)[1].get("result") == {"count": 4096}, [c.server])
+        points = [{"id": id_, "vector": B} for id_ in others]
+        c.server.ok("PUT", "/collections/c/points?wait=true", {"points": points})
+        said = first.communicate(matrix[-4:])[1]
+    assert first.returncode == 1 and b"has taken numbers from 4096 on" in said
+    assert b"stored; --skip 4096 goes on" in said
+    assert c.column("vector") == [A] * 4096 + [B] * len(others)
+    assert not any(point.get("payload") for point in c.points())
 
 
 def test_repeated_ids_are_refused_or_counted(c: Importer) -> None:

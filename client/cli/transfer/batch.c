@@ -1,9 +1,11 @@
 #include "client/cli/transfer/batch.h"
 
+#include "client/cli/transfer/number_claim.h"
+
 #include <stdlib.h>
 
 /* A batch is sent when it has so much. */
-#define FULL_POINTS 4096u
+#define FULL_POINTS NUMBER_CLAIM_MAX
 #define FULL_BYTES (4u << 20)
 /* Points that go together may be far more than that. */
 #define ARRAY_BYTES_MAX (1u << 30)
@@ -146,6 +148,25 @@ static struct shoal_block part_of(const struct point_batch *b, size_t from, size
     return block;
 }
 
+/* Returns whether some of the points from..to-1 have numbers that were taken for free. */
+static bool find_claim(const struct point_batch *b, size_t from, size_t to,
+                       struct number_claim *out)
+{
+    const struct batch_entry *entries = ITEMS(const struct batch_entry, b->entries);
+    bool has_some = false;
+    *out = (struct number_claim){ .cli = b->cli };
+    for (size_t i = from; i < to; i++) {
+        if (entries[i].must_be_new) {
+            out->last = ITEMS(const struct shoal_id, b->ids)[i].number;
+            out->first = has_some ? out->first : out->last;
+            out->shard_key = b->shard_keys.len == 0 ? NULL
+                                                    : ITEMS(const char *const, b->shard_keys)[i];
+            has_some = true;
+        }
+    }
+    return has_some;
+}
+
 /* Writes the points from..to-1 in one request. */
 static int put(struct point_batch *b, size_t from, size_t to, char why[SHOAL_WHY_MAX])
 {
@@ -158,16 +179,22 @@ static int put(struct point_batch *b, size_t from, size_t to, char why[SHOAL_WHY
     if (status != SHOAL_E_OK) {
         return status;
     }
-    if (added < block.len && entries[from].must_be_new) {
-        (void)slice_put(
-            why, SHOAL_WHY_MAX, 0,
-            SLICE_LIT("another writer has taken its number; import one matrix at a time"));
-        return SHOAL_E_INVALID;
+    struct number_claim claim;
+    struct errbuf cause = { 0 };
+    const bool claims = find_claim(b, from, to, &claim);
+    const enum shoal_err claimed = claims ? number_claim_take(&claim, &cause) : SHOAL_OK;
+    if (claimed != SHOAL_OK) {
+        (void)slice_put(why, SHOAL_WHY_MAX, 0, slice_from_str(err_why(&cause, claimed)));
+        b->has_lost_numbers = claimed == SHOAL_EEXISTS;
+        return (int)claimed;
     }
     do {
         status = shoal_upsert_block(b->cli->db, b->cli->subject, &block,
                                     &(struct shoal_write){ .wait = true }, why);
     } while (transfer_again(&patience, status, why));
+    if (status != SHOAL_E_OK && claims) {
+        number_claim_drop(&claim);
+    }
     for (size_t i = from; status == SHOAL_E_OK && i < to; i++) {
         b->stored.without_vectors += !entries[i].has_vectors;
     }

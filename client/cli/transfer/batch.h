@@ -30,7 +30,8 @@ struct point_batch {
     struct arena texts;
     struct batch_column columns[TRANSFER_VECTORS_MAX];
     struct batch_counts stored;
-    uint64_t position; /* of the last point that is stored */
+    uint64_t position;     /* of the last point that is stored */
+    bool has_lost_numbers; /* Another writer has the numbers that come next. */
 };
 
 /* The points go to the command's subject. */

@@ -373,7 +373,7 @@ static void print_how_to_go_on(const struct import *in)
     const uint64_t stored = in->is_read ? before_documents
                                         : min_u64(in->batch.position, before_documents);
     char first_id[64] = "";
-    if (in->counts_rows) {
+    if (in->counts_rows && !in->batch.has_lost_numbers) {
         (void)snprintf(first_id, sizeof(first_id), "--first-id %" PRIu64 " ", in->maker.first_id);
     }
     if (stored > in->skip) {

@@ -1,9 +1,9 @@
 /* Numbering lock: imports that number their rows behind a collection's highest id take turns.
- * Otherwise two would find the same free number, and one would overwrite the other's points.
+ * Otherwise two would find the same free number, and one would have to stop.
  *
  * A collection has one byte of a file in the user's data directory, chosen by its name and the
  * server's address. The kernel drops the lock with its holder. Imports that do not share that file
- * or that address are only stopped by the check before each write (batch.c), which leaves a gap.
+ * or that address do not wait, and number_claim.h keeps them apart.
  *
  * Threads: one. */
 #ifndef SHOAL_CLIENT_CLI_NUMBERING_LOCK_H
