@@ -286,6 +286,19 @@ def test_a_large_document_replaces_another_with_its_head(
     assert all("Later" in p["payload"]["text"] for p in points(documents, "b"))
 
 
+def test_a_replacement_that_fits_no_upsert_is_refused(documents: Shoald) -> None:
+    documents.ok("PUT", "/v1/collections/b", {"embedder": "old-embed"})
+    store(documents, "a", "d", 1)
+    store(documents, "b", "d", 3, word="Former")
+    former, new = points(documents, "b"), points(documents, "a")
+    others = [{"id": i, "vector": {}} for i in range(65536 - len(new) - 1)]
+    status, reply = documents.call(
+        "PUT", "/collections/b/points?wait=true", {"points": new + others}
+    )
+    assert status >= 400 and "`d` has more passages than one upsert" in reply["status"]["error"]
+    assert points(documents, "b") == former
+
+
 def test_a_tenant_hides_no_document_of_another(documents: Shoald) -> None:
     ada = tenant(documents, "ada")
     documents.ok("PUT", "/v1/collections/b", {"embedder": "old-embed"})

@@ -354,8 +354,8 @@ static enum shoal_err add_dropped_points(const struct point_write *w, struct sli
 }
 
 /* Whoever writes a list can name any point in it, so only those of the document go. They become
- * blanks in the upsert itself, so that no read sees a part of either version. If they do not fit
- * there, they are deleted before it, so that a failure leaves no orphans. */
+ * blanks in the upsert itself, so that no read sees a part of either version. An upsert that
+ * cannot take blanks has them deleted before it, so that a failure leaves no orphans. */
 static enum shoal_err delete_dropped(struct point_write *w, const struct shard_guard *guard,
                                      struct slice document, const struct id_list *ids)
 {
@@ -367,13 +367,19 @@ static enum shoal_err delete_dropped(struct point_write *w, const struct shard_g
     TRY(filter_build(
         WHERE_ALL(WHERE_HAS_ID(ids->list, ids->len), WHERE_IS(PAYLOAD_DOCUMENT, document)),
         w->ctx.arena, &op.filter));
-    if (ids->len > point_import_room(w->import) ||
+    if (w->op->mode != OP_MODE_UPSERT || w->op->filter != NULL ||
         directory_version(call_directory(w->call)) < CLUSTER_0_7) {
         return query_write_guarded(w->c, &w->ctx, &op, guard, 1, &written, w->why);
     }
     const struct shard_scroll q = { .limit = (uint32_t)ids->len, .filter = op.filter };
     struct query_records found;
     TRY(query_scroll(w->c, &w->ctx, &q, &found, w->why));
+    if (found.len > point_import_room(w->import)) {
+        return err_set(w->why, SHOAL_ETOOBIG,
+                       "the stored document `%.*s` has more passages than one upsert can replace, "
+                       "and stays as it is; delete it first",
+                       (int)document.len, document.data);
+    }
     for (size_t i = 0; i < found.len; i++) {
         TRY(point_import_add(w->import, found.records[i].id, SLICE_LIT(BLANK_PAYLOAD)));
     }
