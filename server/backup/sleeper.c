@@ -8,6 +8,7 @@
 #include "server/backup/sleep_changes.h"
 #include "server/backup/sleep_store.h"
 #include "server/backup/sleep_sync.h"
+#include "server/backup/store_mark.h"
 #include "server/backup/store_sharing.h"
 #include "server/catalog/catalog_command.h"
 #include "server/catalog/catalog_sleep.h"
@@ -39,6 +40,7 @@ struct sleeper {
     struct metric_gauge *sleeping;
     atomic_bool is_busy; /* The job looks for idle collections. */
     /* Of the job: */
+    uint64_t mark_ns;  /* when the store is next given its mark, if it has had none */
     uint64_t round_ns; /* when idle collections are next looked for */
     struct sleep_sync_state sync;
     uint64_t full_ns; /* when the next full sync is due */
@@ -62,7 +64,8 @@ static uint64_t revision_of(const struct sleeper *s, struct slice name)
 }
 
 /* The directory of a lost mount takes writes as well as the store did. One snapshot that the
- * catalog names shows that it is still the store. The caller has the turn, so none is removed. */
+ * catalog names shows that it is still the store, or else its mark. The caller has the turn, so no
+ * snapshot is removed. */
 static enum shoal_err check_same_store(const struct sleeper *s, struct errbuf *why)
 {
     struct backup_target *t = s->target;
@@ -86,7 +89,7 @@ static enum shoal_err check_same_store(const struct sleeper *s, struct errbuf *w
         lacking = looks++ == 0 ? c->name : lacking;
     }
     return lacking == NULL
-               ? SHOAL_OK
+               ? store_mark_check(t, CHANNEL_SLEEP, why)
                : err_set(why, SHOAL_EUNAVAILABLE,
                          "nothing falls asleep while the store lacks the collections that sleep in "
                          "it, such as `%s`: it is not mounted, or --backup-to names another store. "
@@ -301,6 +304,19 @@ static void sync_when_due(struct sleeper *s, struct catalog_map *m)
     }
 }
 
+static void mark_when_due(struct sleeper *s)
+{
+    struct errbuf why = { 0 };
+    if (!s->config->takes_sleepers || after_ns(s, 0) < s->mark_ns) {
+        return;
+    }
+    const enum shoal_err rc = store_mark_set(s->target, after_ns(s, FRESH_NS), &why);
+    if (rc != SHOAL_OK && rc != SHOAL_ECANCELED) {
+        log_warn("the store has not got its mark yet", LOG_ERR(rc, &why));
+        s->mark_ns = after_ns(s, FULL_SYNC_NS);
+    }
+}
+
 static uint64_t round_every_ns(const struct backups_config *config)
 {
     const uint64_t quarter_ms = config->sleep_after_ms / 4;
@@ -314,6 +330,7 @@ static enum shoal_err run(void *arg, struct errbuf *why)
     (void)why; /* What fails goes into the status of the store. */
     metric_set(s->sleeping, (double)(m->collections_len - m->active_len));
     if (m->epoch > 0) {
+        mark_when_due(s);
         sync_when_due(s, m);
     }
     if (s->config->sleep_after_ms > 0 && after_ns(s, 0) >= s->round_ns) {

@@ -158,6 +158,23 @@ def test_nothing_falls_asleep_in_a_store_that_lacks_its_sleepers(tmp_path):
         assert count(a, "third") == 2
 
 
+def test_nothing_falls_asleep_in_an_empty_mount_point(tmp_path):
+    store = tmp_path / "store"
+    mark = store / "gateways/store"
+    with server(tmp_path, "a") as a:
+        until(mark.exists, [a])
+        make(a, "c", 2)
+    store.rename(tmp_path / "unmounted")
+    store.mkdir()
+    with server(tmp_path, "a") as a:
+        status, answer = a.call("POST", "/v1/collections/c/sleep")
+        assert status == 503 and f"create the empty file {mark}" in answer["status"]["error"]
+        assert not sleeping(a) and not list(store.glob("sleeping/*"))
+        mark.parent.mkdir(exist_ok=True)
+        mark.touch()
+        sleep(a, "c")
+
+
 def test_the_status_recovers_when_a_lost_sleeper_is_read_again(tmp_path):
     objects, away = tmp_path / "store/sleeping", tmp_path / "away"
     with server(tmp_path, "a") as a:
