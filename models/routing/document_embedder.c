@@ -70,23 +70,6 @@ static bool is_at_workers(struct model_router *router, const char *name)
     return load.workers > 0;
 }
 
-static bool find_at_workers(struct model_router *router, const char *name, struct served_model *out)
-{
-    return is_at_workers(router, name) &&
-           model_router_find(router, MODEL_EMBEDDER, slice_from_str(name), out, NULL) == SHOAL_OK;
-}
-
-/* Returns what keeps the embedder from serving now or after its download, or NULL. A download that
- * has failed is no obstacle: the collection would keep the lesser model for good. */
-static const char *find_obstacle(struct model_router *router, enum rank rank)
-{
-    struct served_model model;
-    if (!find_at_workers(router, ranked[rank], &model)) {
-        return "is not installed, or has too little memory";
-    }
-    return model.trouble[0] != '\0' ? "cannot be loaded" : NULL;
-}
-
 /* --- choices ---------------------------------------------------------------------------------- */
 
 enum shoal_err document_embedder_choose(struct model_router *router, struct slice asked,
@@ -101,14 +84,17 @@ enum shoal_err document_embedder_choose(struct model_router *router, struct slic
     if (first.provider[0] != '\0' || strcmp(first.name, SMALL_EMBEDDER) != 0) {
         return SHOAL_OK;
     }
-    const char *passed = NULL;
-    for (enum rank rank = wanted_rank(router->registry, asked); rank < RANK_SMALL; rank++) {
-        const char *obstacle = find_obstacle(router, rank);
-        if (obstacle == NULL) {
-            *out = (struct embedder_choice){ slice_from_str(ranked[rank]), passed };
+    /* Neither a failed download nor a damaged file passes a model over, since the collection would
+     * keep the lesser one for good. */
+    const enum rank wanted = wanted_rank(router->registry, asked);
+    for (enum rank rank = wanted; rank < RANK_SMALL; rank++) {
+        if (is_at_workers(router, ranked[rank])) {
+            *out = (struct embedder_choice){ slice_from_str(ranked[rank]),
+                                             rank == wanted
+                                                 ? NULL
+                                                 : "is not installed, or has too little memory" };
             return SHOAL_OK;
         }
-        passed = obstacle;
     }
     log_info("a new collection gets the small embedder", LOG_STR("missing", DOCUMENT_EMBEDDER));
     return SHOAL_OK;

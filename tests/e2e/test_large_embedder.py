@@ -97,6 +97,21 @@ def test_a_failed_download_gives_no_collection_a_lesser_embedder(tmp_path: Path)
         assert create(offline, "later") == (LARGE_EMBEDDER, "")
 
 
+def test_a_damaged_file_gives_no_collection_a_lesser_embedder(tmp_path: Path) -> None:
+    models = embedders(tmp_path)
+    listed = json.loads((models / "models.json").read_text())
+    (file,) = (models / model["file"] for model in listed if model["name"] == LARGE_EMBEDDER)
+    with file.open("rb") as whole:
+        beginning = whole.read(32 << 20)
+    file.unlink()
+    file.write_bytes(beginning)
+    with Shoald(tmp_path / "data", roles=ALL_ROLES, args=["--models", models]) as damaged:
+        for name in ("docs", "later"):
+            assert create(damaged, name) == (LARGE_EMBEDDER, "")
+            status, reply = damaged.call("PUT", f"/v1/collections/{name}/documents", DOCUMENTS)
+            assert status >= 500 and LARGE_EMBEDDER in reply["status"]["error"]
+
+
 def test_a_collection_made_during_the_download_gets_it(server: Shoald, tmp_path: Path) -> None:
     with Hub({"a/b": tiny_bert()}) as hub:
         hub.weights_given.clear()
