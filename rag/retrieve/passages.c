@@ -84,6 +84,13 @@ struct slice passage_own_title(struct slice title, struct slice document)
     return is_file && slice_equal(title, file) ? SLICE_LIT("") : title;
 }
 
+/* Clients make up UUIDs, whose digits models would read as a heading. */
+static bool is_uuid(struct slice id)
+{
+    struct point_id parsed;
+    return point_id_parse_uuid(id, &parsed) == SHOAL_OK;
+}
+
 enum shoal_err passage_set_place(struct passage *p, struct arena *arena)
 {
     char room[WORD_INDEX_PATH_MAX];
@@ -92,7 +99,7 @@ enum shoal_err passage_set_place(struct passage *p, struct arena *arena)
     const struct slice path = word_index_path(id, room);
     const bool is_path = memchr(id.data, '/', id.len) != NULL || path.len < id.len;
     const bool is_in_title = memmem(title.data, title.len, path.data, path.len) != NULL;
-    if (is_in_title || (!is_path && title.len > 0)) {
+    if (is_in_title || (!is_path && title.len > 0) || is_uuid(id)) {
         p->place = title;
         return SHOAL_OK;
     }
