@@ -61,7 +61,10 @@ static void warn_of_column(const struct sql_table *s, size_t column, struct json
             break;
         }
     }
-    if (c->is_blank != NULL) {
+    if (c->is_blank != NULL && s->fills_down) {
+        sql_warn(w, "%s.%s: an empty cell was read as the value above it, as in %s__filled",
+                 s->series.name, name, name);
+    } else if (c->is_blank != NULL) {
         sql_warn(w,
                  "%s.%s: empty cells are NULL, but the value above them may be meant; %s__filled "
                  "has it",
@@ -328,7 +331,7 @@ static enum shoal_err put_result(struct sql_tables *all, sqlite3_stmt *asked,
     return rc;
 }
 
-/* Without a `list`, the query sees all tables of the scope. */
+/* A `list` is that of sql_run_on(). Without one, the query sees all tables of the scope. */
 static enum shoal_err run(const struct table_scope *scope, const struct table_list *list,
                           struct slice query, uint32_t limit, struct sql_result *out,
                           struct errbuf *why)
@@ -336,6 +339,7 @@ static enum shoal_err run(const struct table_scope *scope, const struct table_li
     const struct query_context *ctx = scope->ctx;
     struct sql_tables all = { .sandbox = { .clock = ctx->clock, .deadline_ns = ctx->deadline_ns },
                               .scope = scope,
+                              .fills_down = list != NULL,
                               .why = why };
     sqlite3_stmt *statement = NULL;
     sqlite3_stmt *checked = NULL;

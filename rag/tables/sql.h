@@ -22,7 +22,8 @@ struct sql_result {
  * it is over a bound. Other errors are those of query_scroll(). */
 SHOAL_MUST_CHECK enum shoal_err sql_run(const struct table_scope *scope, struct slice query,
                                         uint32_t limit, struct sql_result *out, struct errbuf *why);
-/* The same for a query that sees only this series, under its name. */
+/* The same for a query that sees only this series, under its name. Its author will not see the
+ * warnings, so a column that names each group only in its first row is filled down. */
 SHOAL_MUST_CHECK enum shoal_err sql_run_on(const struct table_scope *scope,
                                            struct table_series series, struct slice query,
                                            uint32_t limit, struct sql_result *out,

@@ -142,6 +142,7 @@ static enum shoal_err load(struct sql_tables *all, const char *name, struct sql_
     if (rc != SHOAL_OK) {
         return rc;
     }
+    s->fills_down = all->fills_down;
     s->next = all->used;
     all->used = s;
     all->sandbox.table_bytes += (int64_t)s->loaded->arena.used;
@@ -213,15 +214,18 @@ static double number_of(const struct table_value *v)
     return v->type == CELL_BOOLEAN ? (double)slice_is(table_exact(v), "1") : v->number;
 }
 
-/* A cell that was filled down is empty here. */
-static const struct table_value *own_cell(const struct typed_column *c, size_t row)
+/* A cell that was filled down is empty here, unless the statement fills down. */
+static const struct table_value *own_cell(const struct sql_table *s, size_t column, size_t row)
 {
-    return &c->values[table_is_blank(c, row) ? 0 : c->cells[row]];
+    const struct typed_column *c = &s->loaded->table.columns[column];
+    return &c->values[table_is_blank(c, row) && !s->fills_down ? 0 : c->cells[row]];
 }
 
 /* Returns the first row of each bucket, and behind those the next row for each row. */
-static uint32_t *build_index(const struct table *t, size_t column, enum sql_form form)
+static uint32_t *build_index(const struct sql_table *s, size_t column)
 {
+    const struct table *t = &s->loaded->table;
+    const enum sql_form form = s->forms[column];
     const struct typed_column *c = &t->columns[column];
     uint32_t *index = sqlite3_malloc64(2 * t->rows_len * sizeof(*index));
     if (index == NULL) {
@@ -229,7 +233,7 @@ static uint32_t *build_index(const struct table *t, size_t column, enum sql_form
     }
     memset(index, 0xFF, t->rows_len * sizeof(*index));
     for (size_t row = t->rows_len; row-- > 0;) {
-        const struct table_value *v = own_cell(c, row);
+        const struct table_value *v = own_cell(s, column, row);
         const struct slice text = sql_text(form, v);
         const uint64_t hash = sql_is_numeric(c) && !sql_is_written(form, v)
                                   ? hash_number(number_of(v))
@@ -280,9 +284,8 @@ static int first_row(sqlite3_vtab_cursor *base, int chosen, const char *unused, 
             c->row = t->rows_len;
         } else if (is_numeric || sqlite3_value_type(args[0]) == SQLITE_TEXT) {
             const void *text = is_numeric ? "" : (const void *)sqlite3_value_text(args[0]);
-            s->indexes[column] = s->indexes[column] != NULL
-                                     ? s->indexes[column]
-                                     : build_index(t, column, s->forms[column]);
+            s->indexes[column] = s->indexes[column] != NULL ? s->indexes[column]
+                                                            : build_index(s, column);
             if (s->indexes[column] == NULL || text == NULL) {
                 return SQLITE_NOMEM;
             }
@@ -350,7 +353,7 @@ static int give_column(sqlite3_vtab_cursor *base, sqlite3_context *ctx, int at)
         const size_t column = (size_t)(at - ROW_COLUMNS) / FACETS;
         const int facet = (at - ROW_COLUMNS) % FACETS;
         const struct table_value *v = facet == FACET_FILLED ? table_cell(t, row, column)
-                                                            : own_cell(&t->columns[column], row);
+                                                            : own_cell(s, column, row);
         s->is_read[column] |= facet == FACET_VALUE;
         if (facet == FACET_VALUE || facet == FACET_FILLED) {
             give_value(ctx, &t->columns[column], s->forms[column], v);

@@ -29,6 +29,7 @@ struct sql_table {
     bool is_read[TABLE_COLUMNS_MAX]; /* The query has read a value of the column. */
     struct read_units units[TABLE_COLUMNS_MAX];
     bool hides_totals;
+    bool fills_down; /* as in struct sql_tables */
     struct sql_table *next;
 };
 
@@ -38,6 +39,7 @@ struct sql_tables {
     struct table_list list;
     struct sql_query query;
     bool has_facets;           /* The statement has the hidden columns that the query needs. */
+    bool fills_down;           /* Each column has the cells of its facet "filled". */
     struct slice converted_to; /* a unit that terms are converted to; may be empty */
     struct sql_table *used;    /* The owner gives their references back. */
     enum shoal_err failed;     /* `why` explains a table or a unit that fails the query. */

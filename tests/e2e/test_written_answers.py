@@ -187,6 +187,17 @@ def test_a_word_that_the_planner_lacks_makes_the_model_write_a_query(rig, form):
     assert "status TEXT, -- one of 'paid', 'open'" in prompt and prompt.endswith(OWED)
 
 
+def test_a_query_counts_the_rows_below_the_name_of_their_group(rig):
+    hours = (
+        "Project,Task,Hours,State\nBridge,Survey,11,done\n,Drawings,22,done\n,Report,34,open\n"
+        "School,Meeting,40,done\n,Tender,5,open\n"
+    )
+    rig.fill(hours={"hours.md": as_markdown(hours)})
+    query = "SELECT sum(hours) AS total FROM hours WHERE project = 'Bridge'"
+    answer = rig.ask("hours", "What are the total hours for Bridge?", query)
+    assert answer["answer"].startswith("total: 67 [1]") and "value above" in answer["notes"][0]
+
+
 def test_the_model_is_shown_the_values_that_the_question_names(rig):
     rig.ask("books", "How much does Zander Works owe?", QUERY)
     assert "'Zander Works'" in rig.prompts()[0] and "Guestcc" not in rig.prompts()[0]
