@@ -65,8 +65,12 @@ def test_recency_names_the_index_that_declares_its_field(rig: Rig, docs: Any) ->
     ada.add(["Ada sails."], metadatas=[{"at": 1}])
     bob.add(["Bob sails."], ids=["b"])
     recency = {"half_life": 9, "field": "at"}
-    with pytest.raises(rig.package.InvalidRequest, match=r"payload index on `metadata\.at`"):
-        bob.search("sails", recency=recency)
+    with pytest.warns(UserWarning, match=r"payload index on `metadata\.at`"):
+        assert [hit.document for hit in bob.search("sails", recency=recency)] == ["b"]
+    with pytest.warns(UserWarning, match=r"order_by: no document has `metadata\.at`"):
+        assert [document.id for document in bob.documents(order_by="metadata.at")] == ["b"]
+    with pytest.raises(rig.package.InvalidRequest, match=r"payload index on `metadata\.ta`"):
+        docs.search("sails", recency=recency | {"field": "ta"})
     docs.create_index("metadata.at", "datetime")
     assert [hit.document for hit in bob.search("sails", recency=recency)] == ["b"]
 
@@ -126,8 +130,12 @@ def test_eval_tells_of_a_missing_reranker_and_of_warnings(rig: Rig) -> None:
     queries = [OPENS | {"documents": ["a"]}]
     with rig.package.open(embedder=False, local_models=False) as db:
         db.add(["The harbour opens at six."], ids=["a"])
-        assert db.eval(queries, versus={"rerank": True}).notes == (
-            "replies of B that no reranker has read, although `rerank` is true: 1 (question 1)",)
+        for asking in db.search, db.context:
+            with pytest.raises(rig.package.InvalidRequest, match="there is no reranker"):
+                asking("harbour", rerank=True)
+        assert len(db.search("harbour", rerank=True, partial=True)) == 1
+        with pytest.raises(rig.package.Error, match="there is no reranker"):
+            db.eval(queries, versus={"rerank": True})
         with pytest.warns(UserWarning, match="not reranked"):
             (note,) = db.eval(queries, rerank_depth=2).notes
     assert note.startswith("replies with a warning: 1 (The passages were not reranked")

@@ -327,6 +327,18 @@ enum shoal_err known_fields_check_anew(struct call *call, const struct filter *f
     return check(call, filter, false, false);
 }
 
+/* A missing field hides no document from an order. A caller who sees only some documents may well
+ * have none with it yet, and whether others have it is not theirs to learn. So they are warned. */
+static enum shoal_err spare_confined(struct call *call, enum shoal_err checked)
+{
+    if (checked != SHOAL_EINVAL || !collection_is_confined(call_strict(call).collection)) {
+        return checked;
+    }
+    const struct errbuf refusal = call->why;
+    err_clear(&call->why);
+    return call_warn(call, "%s", refusal.text);
+}
+
 enum shoal_err known_fields_check_order(struct call *call, struct slice order_by)
 {
     const struct filter *unordered = NULL;
@@ -334,7 +346,7 @@ enum shoal_err known_fields_check_order(struct call *call, struct slice order_by
         return SHOAL_OK;
     }
     TRY(filter_is_absent(order_by, call->arena, &unordered, &call->why));
-    return check(call, unordered, true, true);
+    return spare_confined(call, check(call, unordered, true, true));
 }
 
 enum shoal_err known_fields_check_recency(struct call *call, const struct passages_recency *recency)
@@ -351,9 +363,10 @@ enum shoal_err known_fields_check_recency(struct call *call, const struct passag
         return checked;
     }
     err_clear(&call->why);
-    return err_set(
+    (void)err_set(
         &call->why, checked,
         "recency.field: no document has `%.*s` in its metadata, of those that you may see. "
         "A payload index on `metadata.%.*s` declares a field that none has yet",
         (int)recency->field.len, recency->field.data, (int)recency->field.len, recency->field.data);
+    return spare_confined(call, checked);
 }

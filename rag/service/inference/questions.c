@@ -195,6 +195,20 @@ static const struct json_type search_by_address_type = { .size = sizeof(struct p
                                                          .defaults = &search_defaults,
                                                          .take = take_search };
 
+/* A reranker that has failed is told of as a problem. This is for one that does not exist. */
+static enum shoal_err check_reranked(struct call *call, const struct passages_query *q,
+                                     const struct passages *found)
+{
+    if (q->rerank != PASSAGES_RERANK || found->len == 0 || found->is_reranked ||
+        found->rerank_problem.len > 0 || call->ctx.partial != NULL) {
+        return SHOAL_OK;
+    }
+    (void)err_set(&call->why, SHOAL_EINVAL,
+                  "rerank: there is no reranker that can read these passages. Install one, or "
+                  "leave `rerank` out");
+    return err_because(&call->why, ERR_CAUSE_MODEL_UNKNOWN, SHOAL_EINVAL);
+}
+
 static enum shoal_err search_passages(struct call *call, const void *request, void *reply)
 {
     const struct passages_query *q = request;
@@ -215,6 +229,7 @@ static enum shoal_err search_passages(struct call *call, const void *request, vo
                                             &call->why);
     backlog_leave(call->gateway);
     TRY(rc);
+    TRY(check_reranked(call, q, found));
     if (found->len == 0 || found->list[0].relevance < MISS_RELEVANCE) {
         TRY(source_left_out_warn(call, LEFT_OUT_ALL));
     }
