@@ -316,25 +316,26 @@ def test_matrices_at_once_take_turns(c: Importer) -> None:
     assert c.column("vector") == [A] * 4000 + [B, B]
 
 
-@pytest.mark.parametrize("others", [[4097], [4102], [4097, 4099]])
+@pytest.mark.parametrize("others", [[4097], [6002], [4097, 5999]])
 def test_a_matrix_gives_way_to_a_writer_elsewhere(c: Importer, others: list[int]) -> None:
-    """The second block has the numbers 4096 to 4099. A block that overlaps it may so far have only
+    """The second block has the numbers 4096 to 5999. A block that overlaps it may so far have only
     its last number, which can lie behind those."""
     url = "shoal://" + c.server.nng.removeprefix("tcp://")
     command = [BIN / "shoal", "--url", url, "--distance", "Dot", "import", "c", "--format", "npy"]
-    matrix = saved(lambda file: numpy.save(file, numpy.array([A] * 4100)))
+    ours, theirs = A * 22, B * 22  # The first block must not end in the last read of the pipe.
+    matrix = saved(lambda file: numpy.save(file, numpy.array([ours] * 6000, dtype="<f4")))
     with Popen(command, stdin=PIPE, stderr=PIPE) as first:
         assert first.stdin
         first.stdin.write(matrix[:-4])
         first.stdin.flush()
         count = ("POST", "/collections/c/points/count", {})
         until(lambda: c.server.call(*count)[1].get("result") == {"count": 4096}, [c.server])
-        points = [{"id": id_, "vector": B} for id_ in others]
+        points = [{"id": id_, "vector": theirs} for id_ in others]
         c.server.ok("PUT", "/collections/c/points?wait=true", {"points": points})
         said = first.communicate(matrix[-4:])[1]
     assert first.returncode == 1 and b"has taken numbers from 4096 on" in said
     assert b"stored; --skip 4096 goes on" in said
-    assert c.column("vector") == [A] * 4096 + [B] * len(others)
+    assert c.column("vector") == [ours] * 4096 + [theirs] * len(others)
     assert not any(point.get("payload") for point in c.points())
 
 
