@@ -21,7 +21,7 @@
 struct ingest_file {
     char *path;             /* by which events name it */
     const char *name;       /* by whose ending it is read; borrowed */
-    char *address;          /* its `source`; NULL: it came through a pipe */
+    char *address;          /* its `source`; NULL: a pipe's, or it is not told */
     int fd;                 /* open while it is read */
     const char *readers;    /* as JSON, borrowed; NULL: those that are stored stay */
     const char *metadata;   /* likewise */

@@ -54,6 +54,7 @@ struct follower_config {
     uint64_t file_bytes_max;          /* A larger file is a failure. 0: no limit. */
     uint64_t interval_ms;             /* between looks at everything; 0: it grows with their cost */
     bool keep_originals;
+    bool is_anonymous;  /* Documents have no `source`. It needs `owns_collection`. */
     bool reads_tracked; /* as selection_read_tracked() */
     /* Every other document of the collection is removed, after a file with the same bytes has
      * reused its vectors. Otherwise a document is the follower's own only if both its id and its

@@ -7,12 +7,17 @@
 #include "extract/reader.h"
 #include "sync/address.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 
 char *follower__address(const struct follower *f, const struct follower_root *root, const char *id)
 {
     char path[PATH_MAX];
-    follower__path(root, id, path);
+    if (f->config.is_anonymous) {
+        (void)snprintf(path, sizeof(path), "/%s", id);
+    } else {
+        follower__path(root, id, path);
+    }
     return f->config.origin != NULL ? mem_strdup(path) : address_of_absolute(path);
 }
 
@@ -32,7 +37,10 @@ static void entry_id(const struct follower *f, struct slice document, char out[P
     char *path = address_path(document);
     const bool is_escaped = path != NULL && !json_is_utf8(slice_from_str(path));
     (void)slice_put(out, PATH_MAX, 0, document);
-    for (size_t i = 0; is_escaped && i < f->config.roots_len; i++) {
+    if (is_escaped && f->config.is_anonymous) {
+        (void)slice_put(out, PATH_MAX, 0, slice_from_str(path + 1));
+    }
+    for (size_t i = 0; is_escaped && !f->config.is_anonymous && i < f->config.roots_len; i++) {
         const struct follower_root *root = &f->config.roots[i];
         const size_t len = strlen(root->path);
         if (strncmp(path, root->path, len) == 0 && (path[len] == '/' || path[len] == '\0')) {
@@ -49,7 +57,8 @@ static enum shoal_err has_source(const struct follower *f, const struct tree_ent
 {
     char *address = e->root == NULL ? NULL : follower__address(f, e->root, e->id);
     const bool has_failed = e->root != NULL && address == NULL;
-    *is_so = address != NULL && slice_is(json_string_or(document, "source", ""), address);
+    *is_so = address != NULL && slice_is(json_string_or(document, "source", ""),
+                                         f->config.is_anonymous ? "" : address);
     mem_free(address);
     return has_failed ? SHOAL_ENOMEM : SHOAL_OK;
 }

@@ -272,14 +272,14 @@ static bool take_job(struct follower_worker *w, struct tree_entry *e)
     file->path = mem_strdup(e->id);
     file->name = e->given != NULL ? e->given : file->path;
     file->id = follower__document(f, e);
-    file->address = e->root->copy != NULL ? NULL : follower__source(f, e);
+    const bool has_address = e->root->copy == NULL && !f->config.is_anonymous;
+    file->address = has_address ? follower__source(f, e) : NULL;
     file->set = follower__set(f);
     file->moved_from = e->moved_from == NULL ? NULL : mem_strdup(e->moved_from);
     file->readers = f->config.pass == NULL ? NULL : f->config.pass->readers;
     /* A stored document has got them already, and keeps its other fields. */
     file->metadata = f->config.pass == NULL || e->has_document ? NULL : f->config.pass->metadata;
-    if (file->path == NULL || file->id == NULL ||
-        (file->address == NULL && e->root->copy == NULL) ||
+    if (file->path == NULL || file->id == NULL || (file->address == NULL && has_address) ||
         (file->moved_from == NULL && e->moved_from != NULL)) {
         release_file(file);
         return false;

@@ -167,6 +167,9 @@ static const struct json_key settings_keys[] = {
       .description = "All other documents of the collection are deleted." },
     { JSON_BY("paths", take_paths), .type = &paths_type,
       .description = "A mirror of a folder has only these, and its ids begin with them." },
+    { JSON_FIELD_OPT("anonymous", struct source_settings, is_anonymous),
+      .description = "With `paths` and `on_demand`: the documents have no `source`, and so do not "
+                     "tell where the folder lies." },
     { JSON_FIELD_OPT("escaped", struct source_settings, is_escaped),
       .description = "`paths` and their address are percent-encoded, so they may have any bytes." },
     { JSON_FIELD_AS("reuse_from", struct source_settings, reuse_from, texts_type),
@@ -183,6 +186,10 @@ static enum shoal_err take_settings(struct json_reader *r, struct json_value v, 
     TRY(JSON_READ_CLOSED(r, v, settings_keys, s));
     if (s->paths_len > 0 && (!s->mirror || s->address[0] != '/')) {
         return err_set(r->why, SHOAL_EINVAL, "paths: only for a mirror of a folder; use include");
+    }
+    if (s->is_anonymous && (s->paths_len == 0 || !s->on_demand || s->has_rules)) {
+        return err_set(r->why, SHOAL_EINVAL,
+                       "anonymous: only with paths and on_demand, and without readers");
     }
     if (s->reads_tracked && s->address[0] != '/') {
         return err_set(r->why, SHOAL_EINVAL, "tracked: only for a folder");

@@ -32,7 +32,7 @@ struct source_settings {
     size_t paths_len;
     struct source_rule *rules;
     size_t rules_len;
-    bool has_rules, originals, mirror, on_demand, is_escaped, reads_tracked;
+    bool has_rules, originals, mirror, on_demand, is_escaped, reads_tracked, is_anonymous;
     uint32_t interval_s;
 };
 extern const struct json_type source_settings_type;

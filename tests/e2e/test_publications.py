@@ -210,11 +210,18 @@ def test_what_is_not_for_everybody_is_refused_before_anything_is_written(site: S
     site.writer.ok("PUT", "/v1/collections/staged", {"embedder": "none"})
     site.writer.ok("PUT", "/v1/collections/staged/documents",
                    {"documents": [{"id": "long", "part": 0, "text": "Only its beginning."}]})
+    site.writer.ok("PUT", "/v1/collections/paths", {"embedder": "none"})
+    site.writer.ok("PUT", "/v1/collections/paths/documents",
+                   {"documents": [{"id": "a", "source": "file:///notes/ada", "text": "Tides."}]})
+    site.writer.ok("PUT", "/v1/collections/files", {"embedder": "none"})
+    site.writer.ok("PUT", "/v1/collections/files/documents",
+                   {"documents": [{"id": "a", "name": "a.html", "data": "PHA+VGlkZXMuPC9wPg=="}]})
     for name, text in [("owned", "points of tenants"), ("indexed", "points of tenants"),
                        ("closed", "readers"), ("zoned", "zones")]:
         refused(site.try_publish(name, force=True), 400, text)
         assert not (site.root / name).exists()
-    for name, status, text in [("local", 400, "local_only"), ("staged", 409, "hidden points")]:
+    for name, status, text in [("local", 400, "local_only"), ("staged", 409, "hidden points"),
+                               ("paths", 400, "path"), ("files", 400, "original file")]:
         refused(site.try_publish(name), status, text)
         assert not (site.root / name).exists()
         assert text in site.try_publish(name, force=True)[1]["warning"]

@@ -53,6 +53,24 @@ def test_only_the_named_files_go_and_with_the_commands_credentials(tmp_path: pat
         assert "--key-file" in user.shown("search", "s3://bucket/tides", "tide", code=1).notes
 
 
+def test_neither_paths_nor_originals_are_published(tmp_path: pathlib.Path) -> None:
+    with user_at(tmp_path / "ada-lovelace") as user:
+        user.write("notes/tides.html", "<p>The tide turns at noon.</p><!-- a private remark -->")
+        (user.home / "notes/f\udce4hre.txt").write_text("The ferry leaves at nine.")
+        user.piped("search", "./notes", "tide")
+        for _ in range(2):
+            report = json.loads(user.piped("publish", "./notes", "./site", "--json").raw)
+            files = [path for path in (user.home / "site").rglob("*") if path.is_file()]
+            everything = b"".join(path.read_bytes() for path in files)
+            assert b"tide turns" in everything and b"ferry leaves" in everything
+            assert b"lovelace" not in everything and b"private remark" not in everything
+            assert "file://" in user.piped("search", "./notes", "tide", "--json").raw
+        assert report["points"] == 2 and report["sent_objects"] == 1
+        (tmp_path / "other.txt").write_text("Other words.")
+        both = user.shown("publish", "./notes", "../other.txt", "./site", code=1)
+        assert "would show your home directory" in both.notes
+
+
 @pytest.mark.skipif(SLOWDOWN > 1, reason="Python would need the sanitizer, too")
 def test_python_publishes_a_folder(tmp_path: pathlib.Path) -> None:
     program = """if True:

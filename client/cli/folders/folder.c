@@ -30,7 +30,6 @@ struct folder {
     struct mutex mutex; /* guards all below */
     struct arena arena;
     struct folder_joiner joiner;
-    bool wants_own_index;
     struct folder_server servers[FOLDER_SERVERS_MAX];
     struct folder_server *server; /* the one of them that was joined last */
     struct folder_index *index;
@@ -204,9 +203,9 @@ void folder_serve_assistant(struct folder *f)
     f->joiner.is_assistant = true;
 }
 
-void folder_want_own_index(struct folder *f)
+void folder_want_publishing(struct folder *f)
 {
-    f->wants_own_index = true;
+    f->named.is_for_publishing = true;
 }
 
 /* The list has room for one path behind the named ones. */
@@ -266,9 +265,6 @@ static enum shoal_err choose_index(struct folder *f, struct errbuf *why)
     TRY(folder_indexes_read(&all, why));
     TRY(earlier_indexes_convert(&all, why));
     TRY(folder_indexes_choose(&all, &f->index, why));
-    if (f->wants_own_index) { /* A new one takes the vectors of the other. */
-        TRY(folder_indexes_find_or_add(&all, &f->named, &f->index, why));
-    }
     f->index_fd = open(f->index->dir, O_RDONLY | O_CLOEXEC);
     return f->index_fd >= 0 && flock(f->index_fd, LOCK_SH) == 0
                ? SHOAL_OK
@@ -310,7 +306,8 @@ static enum shoal_err put_source(const struct folder *f, struct errbuf *why)
         KV_ARRAY("include", KV_BY(NULL, put_lines, index->files.include)),
         KV_ARRAY("exclude", KV_BY(NULL, put_lines, index->files.exclude)),
         KV_LIST("reuse_from", index->lenders, lenders_len, folder_name_type),
-        KV("ocr", extract_ocr(config_string(f->cli->options, "ocr"))), KV_BOOL("originals", true),
+        KV("ocr", extract_ocr(config_string(f->cli->options, "ocr"))),
+        KV_BOOL(index->files.is_for_publishing ? "anonymous" : "originals", true),
         KV_BOOL("mirror", true), KV_BOOL("on_demand", true),
         cli_option(f->cli, "encoding", "encoding"));
     const enum shoal_err rc = cli_fetch(server, route, body, NULL, why);

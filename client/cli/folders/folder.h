@@ -34,8 +34,8 @@ SHOAL_MUST_CHECK enum shoal_err folder_new(const struct cli *cli, const char *co
                                            size_t len, struct folder **out, struct errbuf *why);
 /* Says that the environment is a host's, and not the user's. Call it before the first session. */
 void folder_serve_assistant(struct folder *f);
-/* Asks for an index without other files. Call it before the first session. */
-void folder_want_own_index(struct folder *f);
+/* Asks for an index that can be published. Call it before the first session. */
+void folder_want_publishing(struct folder *f);
 /* Says that the server will write to this resolved path. Call it before the first session. */
 SHOAL_MUST_CHECK enum shoal_err folder_will_write(struct folder *f, const char *path);
 /* End its sessions first. NULL is fine. */

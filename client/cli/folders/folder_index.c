@@ -103,7 +103,7 @@ static bool has_same_paths(const struct folder_files *a, const struct folder_fil
 bool folder_files_equal(const struct folder_files *a, const struct folder_files *b)
 {
     return has_same_paths(a, b) && strcmp(a->include, b->include) == 0 &&
-           strcmp(a->exclude, b->exclude) == 0;
+           strcmp(a->exclude, b->exclude) == 0 && a->is_for_publishing == b->is_for_publishing;
 }
 
 static bool is_whole(const struct folder_files *files)
@@ -182,7 +182,8 @@ void folder_files_put(struct json_writer *w, const struct folder_files *files, b
         (escapes ? folder_put_escaped : json_put_string)(w, slice_from_str(files->paths[i]));
     }
     json_end_array(w);
-    JSON_ADD(w, KV("include", files->include), KV("exclude", files->exclude));
+    JSON_ADD(w, KV("include", files->include), KV("exclude", files->exclude),
+             KV_IF(files->is_for_publishing, KV_BOOL("for_publishing", true)));
 }
 
 static enum shoal_err save(struct folder_index *index, struct errbuf *why)
@@ -226,6 +227,7 @@ static enum shoal_err parse(struct arena *arena, struct json_value record, struc
     bool ok = out->files.paths != NULL;
     out->files.include = keep(arena, cli_text(record, "include", ""), &ok);
     out->files.exclude = keep(arena, cli_text(record, "exclude", ""), &ok);
+    out->files.is_for_publishing = json_is_true(record, "for_publishing");
     out->providers = json_u64_or(record, "providers", 0);
     out->origin = json_u64_or(record, "origin", 0);
     (void)json_copy_string(record, "identity", out->identity, sizeof(out->identity));
@@ -447,7 +449,8 @@ static bool covers(const struct folder_files *indexed, const struct folder_files
     for (size_t i = 0; has_all && i < named->len; i++) {
         has_all = reaches(indexed->paths[0], named->paths[i], false);
     }
-    return is_whole(indexed) && (has_all || has_same_paths(indexed, named)) &&
+    return is_whole(indexed) && !indexed->is_for_publishing &&
+           (has_all || has_same_paths(indexed, named)) &&
            !ignore_spells_hidden(named->include, SLICE_LIT("")) &&
            folder_token_fits(indexed, named);
 }
@@ -488,11 +491,14 @@ static enum shoal_err follow_move(const struct folder_indexes *all, struct folde
 static enum shoal_err choose(struct folder_indexes *all, struct folder_index **out,
                              struct errbuf *why)
 {
+    if (all->named->is_for_publishing) { /* A new one takes the vectors of the others. */
+        return folder_indexes_find_or_add(all, all->named, out, why);
+    }
     if ((*out = find_cover(all)) != NULL) {
         return SHOAL_OK;
     }
     for (struct folder_index *x = all->first; x != NULL; x = x->next) {
-        if (folder_index_is_used(x)) {
+        if (folder_index_is_used(x) || x->files.is_for_publishing) {
             continue;
         }
         TRY(follow_move(all, x, why));

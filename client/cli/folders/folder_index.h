@@ -22,6 +22,7 @@ struct folder_files {
     const char **paths; /* absolute, without links, sorted; none lies within another */
     size_t len;
     const char *include, *exclude; /* one pattern a line; never NULL */
+    bool is_for_publishing; /* Their index has neither their places nor the files themselves. */
 };
 
 struct folder_index {

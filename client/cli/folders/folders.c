@@ -392,7 +392,7 @@ static enum shoal_err forget(const struct cli *cli, struct folders_visit *v, str
     const char *paths[] = { path };
     struct forget_request f = { .path = path };
     TRY(folder_resolve(cli->words[0], path, why));
-    v->named = (struct folder_files){ paths, 1, "", "" };
+    v->named = (struct folder_files){ paths, 1, .include = "", .exclude = "" };
     const enum shoal_err rc = forget_everywhere(v, &f, why);
     v->named.paths = NULL;
     TRY(rc);

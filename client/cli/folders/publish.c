@@ -20,6 +20,22 @@ static int check_address(const struct cli *cli, const char *address)
     return cli_report(folder_will_write(cli->folder, path), NULL);
 }
 
+/* The ids of the documents begin where the paths part. */
+static int check_names(const struct folder_files *named)
+{
+    char home[DISK_PATH_MAX];
+    if (named->len == 1 || folder_resolve("~/", home, NULL) != SHOAL_OK) {
+        return CLI_OK;
+    }
+    for (size_t i = 0; i < named->len; i++) {
+        if (folder_contains(home, named->paths[i]) && folder_base_len(named) < strlen(home)) {
+            return cli_fail("the names of these files would show your home directory; publish "
+                            "paths that are all within it, or all outside it");
+        }
+    }
+    return CLI_OK;
+}
+
 /* A publication has all of an index, so the folder gets one without other files. The session's
  * handle may then do everything. */
 static int publish(struct cli *cli)
@@ -31,14 +47,10 @@ static int publish(struct cli *cli)
         return publication_publish(cli, address);
     }
     CLI_TRY(check_address(cli, address));
-    folder_want_own_index(cli->folder);
+    CLI_TRY(check_names(folder_named(cli->folder)));
+    folder_want_publishing(cli->folder);
     CLI_TRY(cli_refresh(cli, &wait));
-    CLI_TRY(publication_publish(cli, address));
-    if (!cli_wants_json(cli)) {
-        cli_notef("its readers get the files themselves, and their paths, such as %s",
-                  folder_named(cli->folder)->paths[0]);
-    }
-    return CLI_OK;
+    return publication_publish(cli, address);
 }
 
 static const struct cli_form forms[] = {

@@ -12,6 +12,7 @@
 #include "server/catalog/source_records.h"
 #include "server/directory/directory_version.h"
 #include "server/directory/record_change.h"
+#include "server/documents/payload.h"
 #include "server/publication/publications.h"
 #include "server/publication/publisher.h"
 #include "server/service/admin/erasure.h"
@@ -43,8 +44,10 @@ struct publish_request {
 static const struct json_key publish_keys[] = {
     { ADDRESS_KEY },
     { JSON_FIELD_OPT("force", struct publish_request, force),
-      .description = "Also publishes a collection that is `local_only`, has passages without "
-                     "vectors, or has the hidden points of an unfinished write." },
+      .description =
+          "Also publishes a collection that is `local_only`, has passages without "
+          "vectors or the hidden points of an unfinished write, or has original files or the "
+          "paths of local ones." },
     { JSON_FIELD_OPT("grace_s", struct publish_request, grace_s),
       .description = "How long replaced objects stay for readers of an earlier publication; 3600 "
                      "by default." },
@@ -103,6 +106,7 @@ struct publish_call {
     bool is_recorded;
     bool is_local_only, has_backlog;
     uint64_t pending, hidden; /* points */
+    uint64_t files;           /* documents with an original or a local path */
 };
 
 static enum shoal_err refuse(const struct publish_call *p, const char *reason, struct errbuf *why)
@@ -200,6 +204,24 @@ static enum shoal_err count_pending(struct publish_call *p, const struct collect
     return query_count(c, ctx, pending, &p->pending, why);
 }
 
+/* A path may name its user, and a file may hold more than the text that was read of it. */
+static enum shoal_err check_files(struct publish_call *p, const struct collection *c,
+                                  const struct query_context *ctx, struct errbuf *why)
+{
+    const struct filter *telling = NULL;
+    TRY(filter_build(WHERE_ALL(WHERE_EQUALS(PAYLOAD_CHUNK, 0), WHERE_NONE(WHERE_EMPTY("chunks")),
+                               WHERE_ANY(WHERE_PREFIX(PAYLOAD_SOURCE, SLICE_LIT("file://")),
+                                         WHERE_NONE(WHERE_EMPTY("file")))),
+                     ctx->arena, &telling));
+    TRY(query_count(c, ctx, telling, &p->files, why));
+    return p->files == 0 || p->request->force
+               ? SHOAL_OK
+               : refuse(p,
+                        "it has original files or the paths of local ones, which readers would "
+                        "get. `shoal publish FOLDER` leaves both out; --force publishes them",
+                        why);
+}
+
 /* Points that have expired are deleted first. Other hidden ones are a document's next version, or
  * its last one (docs/internals/records.md). */
 static enum shoal_err check_points(struct publish_call *p, struct errbuf *why)
@@ -216,6 +238,7 @@ static enum shoal_err check_points(struct publish_call *p, struct errbuf *why)
     TRY(count_pending(p, c, &ctx, why));
     ctx.sees_hidden = true;
     TRY(check_tenants(p, c, &ctx, why));
+    TRY(check_files(p, c, &ctx, why));
     TRY(query_count(c, &ctx, NULL, &all, why));
     p->hidden = all > shown ? all - shown : 0;
     if (p->request->force || (p->pending == 0 && p->hidden == 0)) {
@@ -285,6 +308,10 @@ static enum shoal_err warn(const struct publish_call *p, const struct publish_re
     }
     if (p->hidden > 0) {
         TRY(call_warn(call, "%" PRIu64 " hidden points are in its objects", p->hidden));
+    }
+    if (p->files > 0) {
+        TRY(call_warn(call, "%" PRIu64 " documents have their original file or its path",
+                      p->files));
     }
     if (report->expires) {
         TRY(call_warn(call, "points that expire stay in its objects until they are replaced"));
