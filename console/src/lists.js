@@ -27,7 +27,7 @@ function pager({ first, length, total, hasNext }, turn) {
   forth.ariaDisabled = String(!hasNext);
   const range = `${number(first + 1)}–${number(first + length)}`;
   return h(
-    "div.row.pager",
+    "div.row.pager.of-list",
     {},
     back,
     h("small", {}, range, total !== undefined && ` of ${number(total)}`),

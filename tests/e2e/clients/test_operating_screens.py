@@ -130,6 +130,17 @@ def test_a_server_that_is_away_is_told_until_it_returns(server: Shoald, visit: V
     expect(form.get_by_role("heading", name="patient")).to_be_visible()
 
 
+def test_a_server_that_hangs_is_told_once(server: Shoald, visit: Visit) -> None:
+    create(server, "frozen", {"a.md": "Still here."})
+    page = visit(server, "collection=frozen&screen=documents")
+    settle(page)
+    with server.standing_still():
+        expect(page.get_by_text(LOST)).to_be_visible()
+        expect(page.locator(".notice:visible")).to_have_count(1)
+    expect(page.locator(".notice")).to_have_count(0)
+    expect(names(page)).to_have_text(["a.md"])
+
+
 def test_a_view_that_fails_keeps_its_data_with_their_time(server: Shoald, visit: Visit) -> None:
     operate(server, "PUT", "/v1/tenants/kept")
     page = visit(server, "screen=operate&tab=tenants")
