@@ -62,7 +62,6 @@ class Handler(BaseHTTPRequestHandler):
         elif route == "PUT /api/documents":
             today = datetime.datetime.now(datetime.UTC).date()
             stored = mine.upload(body, id=query["id"], metadata={"uploaded": today},
-                                 if_version=None if "replace" in query else 0,  # 0: it is new.
                                  progress=lambda progress: self.send(progress=progress.fraction))
             self.send(warnings=stored.warnings)
         elif route == "DELETE /api/documents":
@@ -124,8 +123,6 @@ class Handler(BaseHTTPRequestHandler):
             self.begin(200)
             try:
                 self.serve(sessions[cookie[1]], route, dict(parse_qsl(url.query)), body)
-            except shoal.VersionMismatch:
-                self.send(taken=True)
             except shoal.RateLimited as error:
                 self.send(error=f"Please try again in {error.retry_after or 60} seconds.")
             except (shoal.InvalidRequest, shoal.NotFound, shoal.Canceled) as error:
