@@ -15,6 +15,8 @@ const TELL_EVERY_MS = 3000;
 const TIMEOUT_S = 3600;
 /** So many files that were stored without a remark keep their rows. The list of documents has them all. */
 const PLAIN_ROWS_MAX = 20;
+/** A larger file is not looked at to see whether it is blank. */
+const BLANK_BYTES_MAX = 64 << 10;
 
 /**
  * @param {HTMLElement} row
@@ -144,12 +146,16 @@ class Uploads {
   /**
    * Returns the id under which a file is to be stored, or nothing if it is skipped.
    * @param {string} id
+   * @param {File} file
    * @param {AbortSignal} signal
    */
-  async #chooseId(id, signal) {
+  async #chooseId(id, file, signal) {
     const stored = await storedAs(this.#collection, id);
     signal.throwIfAborted();
     if (!stored) return id;
+    // The server refuses a file without text, but takes the name of an empty note as its text.
+    if (file.size <= BLANK_BYTES_MAX && !(await file.text()).trim())
+      throw new Error("", { cause: "no_text" });
     if (!this.#decision.isForAll) this.#decision = await askAbout(stored, this.#queue.length > 0);
     const { choice } = this.#decision;
     for (let n = 2; choice === "Keep both"; n++) {
@@ -184,7 +190,7 @@ class Uploads {
     onProgress(0);
     row.className = "current";
     try {
-      const chosen = await this.#chooseId(id, signal);
+      const chosen = await this.#chooseId(id, file, signal);
       if (!chosen) {
         row.className = "";
         drawRow(row, id, badge("plain", "Left out"), ["A document has this name already."]);
@@ -206,7 +212,7 @@ class Uploads {
         return "not sent";
       }
       row.className = "troubled";
-      if (error instanceof ApiError && error.cause === "no_text") {
+      if (error instanceof Error && error.cause === "no_text") {
         const reasons = ["It has no text, so nothing is stored or replaced."];
         drawRow(row, id, badge("plain", "Left out"), [
           ...reasons,
