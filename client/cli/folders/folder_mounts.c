@@ -71,15 +71,17 @@ static struct slice escape(const char *path, char room[ESCAPED_MAX])
 
 static bool lies_in(struct slice path, struct slice dir)
 {
-    return path.len >= dir.len && memcmp(path.data, dir.data, dir.len) == 0 &&
+    return path.len >= dir.len && slice_equal(slice_make(path.data, dir.len), dir) &&
            (path.len == dir.len || path.data[dir.len] == '/');
 }
 
-/* Goes from mount to mount as the kernel does, since one may hide others. */
+/* Goes from mount to mount as the kernel does, since one may hide others. The table of a chroot may
+ * have no mount for the path, and then its first line stands for the device. */
 static struct mount_entry find_mount(struct slice table, struct slice path)
 {
     const struct slice none = SLICE_LIT("");
-    struct mount_entry at = { none, none, none, none, none };
+    const struct text_lines lines = lines_of(table);
+    struct mount_entry at = { none, none, lines_peek(&lines), none, none };
     for (;;) {
         struct mount_entry next = { .id = none };
         struct mount_entry m;
