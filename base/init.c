@@ -15,7 +15,7 @@ static bool is_from_keyboard(const siginfo_t *info)
     return info->si_code == SI_KERNEL && (info->si_signo == SIGINT || info->si_signo == SIGQUIT);
 }
 
-[[noreturn]] static void supervise(pid_t child, const sigset_t *taken)
+static _Noreturn void supervise(pid_t child, const sigset_t *taken)
 {
     for (;;) {
         siginfo_t info;
