@@ -33,6 +33,7 @@ static const struct {
 struct folder_waiter {
     const struct folder_wait *wait;
     bool needs_all;
+    bool is_new;  /* The index has only what is read during this wait. */
     bool rescans; /* The next request has the server look for what raises no event. */
     bool has_words;
     bool has_scans;
@@ -80,6 +81,12 @@ static void tell_sums(const struct folder_waiter *w)
     if (len > 0) {
         cli_note(line);
     }
+}
+
+/* The source also counts the files that it has tried to store, with an unknown outcome. */
+static bool has_documents(const struct folder_waiter *w, struct json_value source)
+{
+    return w->is_new ? w->sums[0] > 0 : cli_number(source, "documents") > 0;
 }
 
 static void show_reading(struct folder_waiter *w, struct json_value source)
@@ -170,7 +177,7 @@ static bool gives_up(struct folder_waiter *w, struct json_value source, bool is_
         w->files = files;
         w->read_s = now_s;
     }
-    const bool matters = w->needs_all || cli_number(source, "documents") == 0;
+    const bool matters = w->needs_all || !has_documents(w, source);
     return is_failing && ((matters && (is_reached || w->has_words)) || (is_early && !is_reached) ||
                           now_s - w->read_s > PATIENCE_SECONDS);
 }
@@ -190,7 +197,7 @@ static enum shoal_err judge(struct folder_waiter *w, struct json_value reply, bo
     if (gives_up(w, source, is_reached, is_early)) { /* Each result has that as a warning. */
         const struct slice problem = cli_text(source, "problem", "the folder cannot be read");
         w->is_over = true;
-        return !w->needs_all && cli_number(source, "documents") > 0
+        return !w->needs_all && has_documents(w, source)
                    ? SHOAL_OK
                    : err_set(why, SHOAL_EIO, "%.*s", (int)problem.len, problem.data);
     }
@@ -227,9 +234,11 @@ enum shoal_err folder_await(const struct cli *cli, struct folder_session *sessio
         .wait = wait,
         .needs_all = wait->needs_all || (!wait->is_brief && config_bool(cli->options, "wait"))
     };
-    w.rescans = w.needs_all && session == cli->session && session->db == NULL;
+    const bool is_first = session->db == NULL;
+    w.rescans = w.needs_all && session == cli->session && is_first;
     bool may_recover = true; /* only once, since a file might crash each server */
     enum shoal_err rc = folder_begin(cli->folder, session, why);
+    w.is_new = is_first && session->is_new;
     progress_begin(&w.progress, cli->clock);
     while (rc == SHOAL_OK && !w.is_over) {
         rc = step(&w, session, why);
