@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # `make ask`: builds what a first answer needs, answers a question from a folder, and then builds
-# the rest.
+# the rest. If the question fails, it ends at once, so that the reason is the last thing it prints.
 #
 #   ask.sh FOLDER QUESTION
 #
@@ -33,16 +33,16 @@ ask() {
 }
 
 # The quick build runs no language model, so a question that needs one is asked again afterwards.
-status=0
 needs_writer=false
 if [ "${SHOAL_QUICK:-OFF}" = ON ]; then
-    ask --effort quick || status=$?
-    [[ $status != 0 || $(ask --effort quick --json) == *'"verdict":"verified"'* ]] ||
-        needs_writer=true
+    ask --effort quick
+    [[ $(ask --effort quick --json) == *'"verdict":"verified"'* ]] || needs_writer=true
 else
-    ask || status=$?
+    ask
 fi
 [ -n "${1:-}" ] || printf '\nTo ask your own files:\n\n    %s\n' "$example" >&2
 "$root/scripts/build.sh" rest >&2
-! $needs_writer || ask || status=$?
-exit "$status"
+if $needs_writer; then
+    printf '\nAsking again, now with the language model: %s\n\n' "$question" >&2
+    ask
+fi
