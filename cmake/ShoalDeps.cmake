@@ -16,11 +16,14 @@ execute_process(
     COMMAND "${PROJECT_SOURCE_DIR}/deps/install.sh" paths
     OUTPUT_VARIABLE _paths OUTPUT_STRIP_TRAILING_WHITESPACE
     COMMAND_ERROR_IS_FATAL ANY)
-foreach(name native lmdb llama llama_extras pdfium qdrant models cache)
+foreach(name native lmdb llama llama_source llama_vocab llama_extras pdfium qdrant models cache)
     string(REGEX MATCH "(^|\n)${name}=([^\n]*)" _ "${_paths}")
     string(TOUPPER ${name} upper)
     set(SHOAL_${upper}_DIR "${CMAKE_MATCH_2}")
 endforeach()
+if(SHOAL_QUICK)
+    set(SHOAL_LLAMA_DIR "${SHOAL_LLAMA_VOCAB_DIR}")
+endif()
 
 # The libraries are conda-forge's, if deps/tools.sh has installed them.
 if(IS_SYMLINK "${SHOAL_CACHE_DIR}/tools")
@@ -32,7 +35,7 @@ endif()
 # forgotten, and a changed pin configures anew.
 foreach(variable ShoalFaiss_INCLUDE_DIR ShoalFaiss_LIBRARY ShoalFaiss_C_LIBRARY ShoalNng_INCLUDE_DIR
         ShoalNng_LIBRARY ShoalLlama_INCLUDE_DIR ShoalLlama_LIBRARY)
-    if("${${variable}}" MATCHES "/(native|llama|llama_core|pdfium)-[0-9a-f]+/"
+    if("${${variable}}" MATCHES "/(native|llama|pdfium)[a-z_]*-[0-9a-f]+/"
             AND NOT "${${variable}}" MATCHES
                 "^(${SHOAL_NATIVE_DIR}|${SHOAL_LLAMA_DIR}|${SHOAL_PDFIUM_DIR})/")
         unset(${variable} CACHE)
@@ -40,7 +43,8 @@ foreach(variable ShoalFaiss_INCLUDE_DIR ShoalFaiss_LIBRARY ShoalFaiss_C_LIBRARY 
 endforeach()
 foreach(file native/Cargo.lock native/CMakeLists.txt native/no_fused.cpp native.sh llama.txt
         llama/CMakeLists.txt llama/core.cmake llama/chat.cmake llama/levels.cmake llama/cpu.c
-        llama/cpu_arm.c llama.sh pdfium.txt pdfium.sh lmdb.txt lmdb.sh
+        llama/cpu_arm.c llama/vocab/CMakeLists.txt llama/vocab/absent.c.in llama/vocab/model.cpp
+        llama.sh pdfium.txt pdfium.sh lmdb.txt lmdb.sh
         qdrant.txt qdrant.sh models.txt models.sh lib.sh install.sh)
     set_property(DIRECTORY APPEND PROPERTY
         CMAKE_CONFIGURE_DEPENDS "${PROJECT_SOURCE_DIR}/deps/${file}")

@@ -2,7 +2,7 @@
 # definition that tells slm/gpu.c which it is.
 
 set(SHOAL_GPU_BACKEND off CACHE STRING "The kind of GPU that models may use: vulkan, cuda or off")
-if(NOT SHOAL_GPU_BACKEND OR SHOAL_CORE)
+if(NOT SHOAL_GPU_BACKEND OR SHOAL_CORE OR SHOAL_QUICK)
     return()
 endif()
 

@@ -1,16 +1,17 @@
-# shoal_optimise(<target> COLD | HOT)
+# shoal_optimise(<target> COLD | WARM | HOT)
 #
-# Cold code, in which searches and models spend no time, has -O1. That halves the compiler's time,
-# and the same objects serve the quick build and the whole one. Hot code has -O3, and is the only
-# code that the quick build leaves unoptimised, unless `make core` has compiled it already.
+# Hot code, in which searches and models spend their time, has -O3. The other code has -O1, which
+# halves the compiler's time. The quick build leaves hot and cold code unoptimised, unless
+# `make core` has compiled it already. Warm code reads documents. The first answer waits for that,
+# so the same objects serve both builds.
 function(shoal_optimise target temperature)
     if(CMAKE_BUILD_TYPE STREQUAL "Debug")
         return()
-    elseif(temperature STREQUAL "COLD")
-        target_compile_options(${target} PRIVATE -O1)
-    elseif(SHOAL_QUICK AND
+    elseif(SHOAL_QUICK AND NOT temperature STREQUAL "WARM" AND
             (target STREQUAL "shoal_slm" OR NOT EXISTS "${SHOAL_OUTPUT_DIR}/core/bin/shoald"))
         target_compile_options(${target} PRIVATE -O0 -g0 -w)
+    elseif(NOT temperature STREQUAL "HOT")
+        target_compile_options(${target} PRIVATE -O1)
     endif()
     # A precompiled header differs in each checkout, so ccache would serve none of its users.
     if(CMAKE_C_COMPILER_LAUNCHER)
@@ -32,17 +33,17 @@ function(shoal_hot_files)
     endif()
 endfunction()
 
-# shoal_room(<name> [HOT | FIRST] [TESTED_HOT] [DEPENDS <room>...] [LINKS <target>...]
+# shoal_room(<name> [HOT | WARM | FIRST] [TESTED_HOT] [DEPENDS <room>...] [LINKS <target>...]
 #            [EXCLUDE <file>...])
 #
 # One room, one static library: shoal_<name> from the *.c and *.cpp of the current directory, seeing
 # only the rooms and libraries named here. main_<program>.c is a program's entry, never a part of
 # the library. A room without sources is skipped, and whoever depends on it gets nothing from it.
 #
-# A room is cold unless it is HOT, or FIRST: hot code that the first answer needs optimised.
+# A room is cold unless it is HOT, WARM, or FIRST: hot code that the first answer needs optimised.
 # TESTED_HOT: optimised in debug builds, too, since tests spend most of their time in it.
 function(shoal_room name)
-    cmake_parse_arguments(ARG "HOT;FIRST;TESTED_HOT" "" "DEPENDS;LINKS;EXCLUDE" ${ARGN})
+    cmake_parse_arguments(ARG "HOT;WARM;FIRST;TESTED_HOT" "" "DEPENDS;LINKS;EXCLUDE" ${ARGN})
     file(GLOB_RECURSE sources CONFIGURE_DEPENDS *.c *.cpp)
     list(FILTER sources EXCLUDE REGEX "/main_[a-z0-9_]+\\.c$")
     if(ARG_EXCLUDE)
@@ -56,6 +57,8 @@ function(shoal_room name)
     target_link_libraries(shoal_${name} PRIVATE shoal_flags)
     if(ARG_HOT)
         shoal_optimise(shoal_${name} HOT)
+    elseif(ARG_WARM)
+        shoal_optimise(shoal_${name} WARM)
     elseif(NOT ARG_FIRST)
         shoal_optimise(shoal_${name} COLD)
     endif()

@@ -8,8 +8,8 @@
 #   install.sh paths      prints <name>=<directory> lines for CMake, and makes nothing
 #   install.sh cache      prints the directory of the cache
 #
-# SHOAL_PARQUET=OFF leaves out the crate for .parquet files, and SHOAL_QUICK=ON also llama.cpp's
-# extras. SHOAL_CORE=ON leaves out all that the database does not need.
+# SHOAL_PARQUET=OFF leaves out the crate for .parquet files. SHOAL_QUICK=ON leaves out all that a
+# first answer does not need, and SHOAL_CORE=ON all that the database does not need.
 # deps/README.md describes SHOAL_CACHE, SHOAL_CC, SHOAL_CXX and SHOAL_PYTHON.
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
 
@@ -19,12 +19,15 @@ DOWNLOADS='pdfium|qdrant'
 # A step is missing when the directory that it fills is. Long steps begin first, but llama.cpp has
 # to wait for its source.
 missing() {
-    local step steps=("face raft" native "llama core" lmdb)
-    if [ "$SHOAL_QUICK" = OFF ]; then
-        steps+=("llama extras")
+    local step steps=("face raft" native)
+    if [ "$SHOAL_QUICK" = ON ]; then
+        steps+=("llama vocab")
+    else
+        steps+=("llama core" "llama extras")
         [ "${SHOAL_PARQUET:-ON}" = OFF ] || steps+=("face parquet")
+        steps+=("face regex")
     fi
-    steps+=("face mime" "face encoding" "face compound" "face regex" pdfium qdrant)
+    steps+=("face mime" "face encoding" "face compound" lmdb pdfium qdrant)
     [ "$SHOAL_CORE" = OFF ] || steps=(native "face raft" "face encoding" lmdb qdrant)
     for step in "${steps[@]}"; do
         # shellcheck disable=SC2086 # a script and its word
@@ -66,6 +69,8 @@ paths)
     echo "native=$("$DEPS_DIR/native.sh" path)"
     echo "lmdb=$("$DEPS_DIR/lmdb.sh" path)"
     echo "llama=$("$DEPS_DIR/llama.sh" core path)"
+    echo "llama_source=$("$DEPS_DIR/llama.sh" source path)"
+    echo "llama_vocab=$("$DEPS_DIR/llama.sh" vocab path)"
     echo "llama_extras=$("$DEPS_DIR/llama.sh" extras path)"
     echo "pdfium=$("$DEPS_DIR/pdfium.sh" path)"
     echo "qdrant=$("$DEPS_DIR/qdrant.sh" path)"

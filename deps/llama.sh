@@ -2,10 +2,11 @@
 # llama.cpp as static libraries, which leave shoald one file that needs nothing beside it.
 #
 #   llama.sh PART path     prints the directory of a part
-#   llama.sh PART build    makes it when it is not there, and the parts before it
+#   llama.sh PART build    makes it when it is not there, and the parts that it needs
 #
 #   source   llama.cpp's source tree, out of the pinned Python package
-#   core     libllama and ggml, for the oldest CPUs: lib/*.a and include/. A first answer needs it
+#   vocab    only what a first answer needs, which are the tokenizers: lib/libllama.a and include/
+#   core     libllama and ggml, for the oldest CPUs: lib/*.a and include/
 #   extras   the chat library, and a CPU backend that has every level of instructions: lib/*.a
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
 
@@ -15,6 +16,11 @@ make_source() {
     tar -xf "$FINAL.work"/*.tar.gz -C "$FINAL.partial" --strip-components=3 \
         --exclude='*/llama.cpp/'{models,docs,tests,examples} \
         --wildcards --no-wildcards-match-slash '*/vendor/llama.cpp'
+}
+
+make_vocab() {
+    cmake_build "$DEPS_DIR/llama/vocab" "$FINAL.work" "$FINAL.partial" "$LOWEST_LEVEL" \
+        "-DLLAMA_SOURCE=$(directory source)"
 }
 
 # The extras take the lowest level from the core, and unique names would stay global there.
@@ -32,7 +38,9 @@ make_extras() {
 directory() {
     local key
     key=$(key_of 4 "$(cat "$DEPS_DIR/llama.txt")")
-    [ "$1" = source ] || key=$(key_of "$key" "$(compiler_version)" \
+    [ "$1" != vocab ] ||
+        key=$(key_of "$key" "$(compiler_version)" "$(cat "$DEPS_DIR"/llama/vocab/*)")
+    [[ $1 != core && $1 != extras ]] || key=$(key_of "$key" "$(compiler_version)" \
         "$(cat "$DEPS_DIR"/llama/{CMakeLists.txt,core.cmake})")
     [ "$1" != extras ] ||
         key=$(key_of "$key" "$(cat "$DEPS_DIR"/llama/{chat.cmake,levels.cmake,cpu*.c})")
@@ -48,13 +56,15 @@ build_part() {
 }
 
 case "${1:-} ${2:-}" in
-"source path" | "core path" | "extras path") directory "$1" ;;
-"source build" | "core build" | "extras build")
-    for part in source core extras; do
+"source path" | "vocab path" | "core path" | "extras path") directory "$1" ;;
+"source build" | "vocab build" | "core build" | "extras build")
+    parts=(source core extras)
+    [ "$1" != vocab ] || parts=(source vocab)
+    for part in "${parts[@]}"; do
         FINAL=$(directory "$part")
         [ -d "$FINAL" ] || with_lock "${FINAL##*/}" build_part "$part"
         [ "$part" != "$1" ] || break
     done
     ;;
-*) die "usage: llama.sh source|core|extras path|build" ;;
+*) die "usage: llama.sh source|vocab|core|extras path|build" ;;
 esac

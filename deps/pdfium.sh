@@ -30,7 +30,7 @@ build_pdfium() {
     rm -rf "$work" "$FINAL.partial"
     mkdir -p "$work"
     venv=$("$DEPS_DIR/venv.sh" build "$DEPS_DIR/tools.txt")
-    run_logged "PDFium: download" "$SHOAL_CACHE/logs/pdfium-$KEY.log" unpack "$work" "$venv"
+    run_logged PDFium "$SHOAL_CACHE/logs/pdfium-$KEY.log" unpack "$work" "$venv"
     rm -rf "$work"
     publish "$FINAL.partial" "$FINAL"
 }

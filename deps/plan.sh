@@ -5,10 +5,10 @@
 # own process, share a plan by SHOAL_PLAN. A step costs what it last cost this machine, or else what
 # stands here. A download needs no core, so its file has seconds of the clock, with the suffix "s".
 
-declare -rA STEP_COSTS=([apt-install]=40 [conda]=90 [native]=80 [llama_source]=10 [llama_core]=200
-    [llama_extras]=280 [raft]=30 [parquet]=95 [encoding]=14 [compound]=6 [regex]=26 [pdfium]=2
-    [qdrant]=2 [shoal]=200 [shoal-quick]=250 [models]=16 [answer]=14 [vulkan]=420 [cuda]=3000
-    [llama_server]=400 [core]=115 [lmdb]=4 [mime]=17)
+declare -rA STEP_COSTS=([apt-install]=40 [conda]=90 [native]=80 [native_quick]=22 [llama_source]=10
+    [llama_vocab]=38 [llama_core]=200 [llama_extras]=280 [raft]=44 [parquet]=95 [encoding]=10
+    [compound]=6 [regex]=16 [pdfium]=2 [qdrant]=2 [shoal]=400 [shoal-quick]=230 [models]=16
+    [answer]=14 [vulkan]=420 [cuda]=3000 [llama_server]=400 [core]=115 [lmdb]=4 [mime]=20)
 
 # How often a plan is told when it is written to a file or a pipe.
 PLAN_INTERVAL_S=15

@@ -23,7 +23,7 @@ build_qdrant() {
     rm -rf "$work" "$FINAL.partial"
     mkdir -p "$work"
     venv=$("$DEPS_DIR/venv.sh" build "$DEPS_DIR/tools.txt")
-    run_logged "Qdrant's .proto files: download" "$SHOAL_CACHE/logs/qdrant-$KEY.log" \
+    run_logged "Qdrant's .proto files" "$SHOAL_CACHE/logs/qdrant-$KEY.log" \
         unpack "$work" "$venv"
     rm -rf "$work"
     publish "$FINAL.partial" "$FINAL"

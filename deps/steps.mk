@@ -1,6 +1,6 @@
 # The slow steps of install.sh side by side. They share one job server, so that every core has work
 # and none has too much.
-llama := llama_source llama_core llama_extras
+llama := llama_source llama_vocab llama_core llama_extras
 libraries := native lmdb pdfium qdrant
 faces := raft parquet encoding compound mime regex
 .PHONY: $(llama) $(libraries) $(faces)

@@ -21,12 +21,12 @@ add_library(shoal_extract_pool STATIC ${pool})
 target_link_libraries(shoal_extract_pool PRIVATE shoal_flags PUBLIC shoal_extract shoal_text)
 
 add_library(shoal_extract_worker STATIC ${worker})
-shoal_optimise(shoal_extract_worker COLD)
+shoal_optimise(shoal_extract_worker WARM)
 target_link_libraries(shoal_extract_worker
     PRIVATE shoal_flags PUBLIC shoal_extract_pool shoal_text_parse)
 
 add_library(shoal_extract_kinds STATIC ${converters})
-shoal_optimise(shoal_extract_kinds COLD)
+shoal_optimise(shoal_extract_kinds WARM)
 shoal_hot_files(code/definitions.c code/syntax.c)
 target_link_libraries(shoal_extract_kinds
     PRIVATE shoal_flags Shoal::deflate Shoal::expat Shoal::minizip Shoal::pdfium

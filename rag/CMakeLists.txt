@@ -1,6 +1,13 @@
+# Every build compiles the stand-in, so that it keeps to its header.
+set(stand_in "${CMAKE_CURRENT_SOURCE_DIR}/compute/no_regex.c")
+add_library(shoal_no_regex STATIC ${stand_in})
+target_link_libraries(shoal_no_regex PRIVATE shoal_flags)
+
 shoal_room(rag
     DEPENDS models server sync extract_pool slm text
-    LINKS Shoal::curl Shoal::gnutls Shoal::deflate Shoal::zstd Shoal::sqlite Shoal::regex_face)
+    LINKS Shoal::curl Shoal::gnutls Shoal::deflate Shoal::zstd Shoal::sqlite
+        $<IF:$<BOOL:${SHOAL_QUICK}>,shoal_no_regex,Shoal::regex_face>
+    EXCLUDE ${stand_in})
 target_link_options(shoal_rag INTERFACE -Wl,-u,server_module) # as shoal_no_module has
 
 set(make_calibration

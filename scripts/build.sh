@@ -7,9 +7,9 @@
 #   build.sh rest       completes a quick build
 #   build.sh missing    prints the steps that this would take, for deps/plan.sh
 #
-# SHOAL_QUICK=ON makes only what a first answer needs: the programs without language models and
-# .parquet files, and with the search engine unoptimised (cmake/ShoalRoom.cmake). The whole build
-# uses all its other objects. The models are fetched while the compilers work.
+# SHOAL_QUICK=ON makes only what a first answer needs: the programs, mostly unoptimised
+# (cmake/ShoalRoom.cmake), without what deps/README.md lists. The models are fetched while the
+# compilers work.
 #
 # SHOAL_GPU_BACKEND is vulkan, cuda or off. Without it the build keeps what it had, and so it does
 # with SHOAL_TESTS, which adds the targets of tests and benchmarks.
@@ -55,7 +55,7 @@ TESTS=${SHOAL_TESTS:-$(configured SHOAL_TESTS OFF)}
 [ "$SHOAL_QUICK" = OFF ] || TESTS=OFF
 
 needs_gpu() {
-    [ "$GPU" != off ] && [ "$SHOAL_CORE" = OFF ]
+    [ "$GPU" != off ] && [ "$SHOAL_CORE" = OFF ] && [ "$SHOAL_QUICK" = OFF ]
 }
 
 is_built() {
@@ -70,7 +70,7 @@ build_all() {
     local steps fetching=
     deps/tools.sh
     # A toolkit that is missing is told before anything is compiled.
-    ! needs_gpu || [ "$GPU" = vulkan ] || deps/gpu.sh "$GPU" path >/dev/null
+    ! SHOAL_QUICK=OFF needs_gpu || [ "$GPU" = vulkan ] || deps/gpu.sh "$GPU" path >/dev/null
     mapfile -t steps < <(missing)
     if [ ${#steps[@]} -gt 0 ] && [ -z "${SHOAL_PLAN:-}" ]; then
         plan "${steps[@]}"

@@ -6,7 +6,25 @@ if(SHOAL_QUICK)
 endif()
 # The first answer waits for these: the encoders' kernels, and the conversion of their weights.
 file(GLOB first CONFIGURE_DEPENDS kernel/*.c encoder/*.c backend/*.c hub/*.c)
-add_library(shoal_slm_first OBJECT ${first})
+# The quick build has only this processor's kernels, and the plain ones stand for the other levels.
+# The order is that of kernel/tile.c, with the best first.
+set(needed ${first})
+if(SHOAL_QUICK AND CMAKE_SYSTEM_PROCESSOR STREQUAL "x86_64")
+    execute_process(COMMAND "${CMAKE_C_COMPILER}" -march=native -dM -E -x c /dev/null
+        OUTPUT_VARIABLE features COMMAND_ERROR_IS_FATAL ANY)
+    set(levels avx512_vnni avx512 avx_vnni avx2 ssse3)
+    set(macros __AVX512VNNI__ __AVX512BW__ __AVXVNNI__ __AVX2__ __SSSE3__)
+    foreach(level macro IN ZIP_LISTS levels macros)
+        if(features MATCHES "#define ${macro} ")
+            set(features "") # The best level is found.
+        else()
+            list(REMOVE_ITEM needed "${CMAKE_CURRENT_SOURCE_DIR}/kernel/tile_${level}.c")
+            set_property(SOURCE kernel/tile.c APPEND PROPERTY
+                COMPILE_DEFINITIONS tile__${level}=tile__plain)
+        endif()
+    endforeach()
+endif()
+add_library(shoal_slm_first OBJECT ${needed})
 target_link_libraries(shoal_slm_first PRIVATE shoal_flags Shoal::llama Shoal::utf8proc)
 shoal_room(slm HOT
     DEPENDS text http base
@@ -16,6 +34,10 @@ target_sources(shoal_slm PRIVATE $<TARGET_OBJECTS:shoal_slm_first>)
 # Every build compiles the stand-in, so that it keeps to its header.
 add_library(shoal_slm_stand_in OBJECT chat/no_llama_common.c)
 target_link_libraries(shoal_slm_stand_in PRIVATE shoal_flags Shoal::llama)
+# deps/llama.sh compiles this one. The target only tells clang-tidy how.
+add_library(shoal_slm_vocab OBJECT EXCLUDE_FROM_ALL ../deps/llama/vocab/model.cpp)
+target_include_directories(shoal_slm_vocab SYSTEM PRIVATE "${SHOAL_LLAMA_SOURCE_DIR}/src")
+target_link_libraries(shoal_slm_vocab PRIVATE shoal_flags Shoal::llama)
 
 if(CMAKE_BUILD_TYPE STREQUAL "Debug") # Models spend their time here.
     file(GLOB kernels kernel/*.c encoder/*.c backend/*.c sampler.c)

@@ -3,14 +3,14 @@
 
 file(GLOB parsers CONFIGURE_DEPENDS parse/*.c)
 
-shoal_room(text
+shoal_room(text WARM
     DEPENDS base
     LINKS Shoal::utf8proc Shoal::stemmer Shoal::deflate
     EXCLUDE ${parsers})
 shoal_hot_files(chunk/unit.c encoded.c overlap.c place.c)
 
 add_library(shoal_text_parse STATIC ${parsers})
-shoal_optimise(shoal_text_parse COLD)
+shoal_optimise(shoal_text_parse WARM)
 shoal_hot_files(parse/css.c parse/css_cascade.c parse/css_selector.c parse/html_look.c)
 target_link_libraries(shoal_text_parse
     PRIVATE shoal_flags Shoal::gumbo Shoal::cmark_extensions Shoal::cmark

@@ -21,6 +21,9 @@ git -c safe.directory='*' clone -q "$1" shoal
 cd shoal
 make ask
 times
+if grep 'this build of Shoal lacks' "${XDG_DATA_HOME:-$HOME/.local/share}/shoal/folders/log"; then
+    exit 1
+fi
 make ask FOLDER=/usr/share/common-licenses Q="When was version 2.0 of the Apache License published?"
 build/bin/shoal --json model list >../models-first.json
 build/bin/shoal ask /usr/share/common-licenses "Who publishes the GNU General Public License?" >&2
