@@ -49,7 +49,7 @@ DIRECTORIES = {
                "front/grpc", "front/v1", "front/console", "front", "process"),
     "models": ("", "scheduling", "workers", "providers", "routing"),
     "rag": ("source", "", "retrieve", "migrate", "ingest", "tables", "compute", "question",
-            "answer", "context", "ask", "source/origin", "service", "background",
+            "answer", "citation", "context", "ask", "source/origin", "service", "background",
             "service/documents", "service/tools", "service/inference", "front", "front/nng",
             "front/v1", "front/openai", "front/ollama", "front/cohere", "front/mcp",
             "process"),

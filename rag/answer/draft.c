@@ -13,7 +13,11 @@ enum shoal_err answer_draft_init(struct answer_draft *d, enum answer_step step,
 
 size_t answer_draft_cite(struct answer_draft *d, const struct passage *p, struct slice quote)
 {
+    const struct table_basis tables = p->digest.tables; /* The passage may lie in the list. */
     const size_t cited = passages_bring_forward(d->passages, d->cited_len, p);
+    if (tables.reach != REACH_NO_TABLE) { /* Another draft may have only quoted it. */
+        d->passages->list[cited].digest.tables = tables;
+    }
     if (cited == d->cited_len) {
         d->passages->list[d->cited_len++].quote = quote;
     }

@@ -12,6 +12,7 @@
 #include "rag/ask/marking.h"
 #include "rag/ask/sources.h"
 #include "rag/calibration.h"
+#include "rag/citation/versions.h"
 #include "rag/ingest/documents.h"
 #include "rag/parts.h"
 #include "rag/retrieve/excerpt.h"
@@ -480,21 +481,39 @@ static enum shoal_err choose_sources(struct answer_run *a)
     return rc;
 }
 
+/* Gives versions to the first passages of the draft, and to the sources, before a language model
+ * takes its time. */
+static enum shoal_err add_versions(struct answer_run *a, size_t len, struct errbuf *why)
+{
+    struct answer *out = a->out;
+    struct passage *list = a->draft.passages->list;
+    TRY(citations_add_versions(a->collection, a->ctx, list, len, why));
+    for (struct passage *s = out->sources; s < out->sources + out->sources_len; s++) {
+        for (const struct passage *p = list; p < list + len && s->version == 0; p++) {
+            s->version = p->digest.text == s->digest.text && passages_share_document(p, s)
+                             ? p->version
+                             : 0;
+        }
+    }
+    return citations_add_versions(a->collection, a->ctx, out->sources, out->sources_len, why);
+}
+
 /* The whole answer shows the passages as this event does. All that are cited are among them. */
-static enum shoal_err show_passages(struct answer_run *a)
+static enum shoal_err show_passages(struct answer_run *a, struct errbuf *why)
 {
     struct passages *shown = &a->out->passages;
     const size_t most = a->draft.cited_len > a->request->limit ? a->draft.cited_len
                                                                : a->request->limit;
+    const size_t len = a->draft.passages->len < most ? a->draft.passages->len : most;
+    TRY(choose_sources(a));
+    TRY(add_versions(a, len, why));
     *shown = *a->draft.passages;
     shown->coverage = coverage_of(a->collection, a->ctx->partial);
-    shown->len = shown->len < most ? shown->len : most;
+    shown->len = len;
     for (size_t i = 0; i < shown->len; i++) {
         shown->list[i].number = i + 1;
     }
-    if (choose_sources(a) != SHOAL_OK || add_excerpts(a) != SHOAL_OK) {
-        return SHOAL_ENOMEM;
-    }
+    TRY(add_excerpts(a));
     /* Not every step searches, and those that do may have embedded some passages. */
     const enum shoal_err rc = backlog_status(a->gateway, a->collection, a->ctx, &shown->backlog);
     shown->backlog.problem = a->draft.passages->backlog.problem.len > 0
@@ -526,7 +545,7 @@ static enum shoal_err answer_question(struct answer_run *a, bool *begun, struct 
     }
     *begun = true;
     wait_for_downloads(a);
-    TRY(show_passages(a));
+    TRY(show_passages(a, why));
     TRY(say_answer(a, why));
     TRY(doubt_unconfirmed(a));
     TRY(doubt_units(a));

@@ -6,6 +6,7 @@
 #include "rag/compute/grep.h"
 #include "rag/ingest/documents_read.h"
 #include "rag/retrieve/passage_metadata.h"
+#include "rag/tables/table_basis.h"
 #include "server/documents/payload.h"
 #include "text/clean.h"
 
@@ -84,7 +85,8 @@ static enum shoal_err add_reading(struct sources *s, const struct document_readi
     struct arena *arena = s->run->ctx->arena;
     struct excerpt e = { .fragments = (struct fragment *)reading->window.fragments,
                          .records = (struct shard_record *)reading->records,
-                         .len = reading->window.len };
+                         .len = reading->window.len,
+                         .version = reading->version };
     const size_t known = s->context.passages.len;
     TRY(fragments_join(e.fragments, e.len, arena, &e.document));
     while (e.len > 0 && e.fragments[e.len - 1].begin >= reading->range.end) {
@@ -154,7 +156,8 @@ static enum shoal_err write_rows(const struct sql_result *r, struct arena *arena
     return buf_keep(&lines, arena, out);
 }
 
-enum shoal_err sources_add_rows(struct sources *s, const struct sql_result *r)
+enum shoal_err sources_add_rows(struct sources *s, const struct sql_result *r,
+                                struct table_basis basis)
 {
     struct passage p = { .title = SLICE_LIT("Result of an SQL query") };
     provenance_merge(&s->run->out->provenance, &r->provenance, s->run->ctx->arena);
@@ -167,15 +170,18 @@ enum shoal_err sources_add_rows(struct sources *s, const struct sql_result *r)
     if (r->is_truncated) {
         put_remark(s, "Warning", SLICE_LIT("The query has more rows than these."));
     }
-    if (r->source == NULL || p.text.len == 0) {
+    if (r->source.len == 0 || p.text.len == 0) {
         put_remark(s, "From no table", prompt_fit_tokens(p.text, s->context.tokens_max));
         return SHOAL_OK;
     }
-    p.document = p.place = r->source->document;
-    p.tenant = r->source->tenant;
-    p.id = r->source->pieces->chunks[r->source->pieces->piece.chunk];
-    p.page = r->source->whole.page;
-    p.line = r->source->whole.line;
+    const struct stored_table *table = r->source.tables;
+    p.document = p.place = table->document;
+    p.tenant = table->tenant;
+    p.id = table->pieces->chunks[table->pieces->piece.chunk];
+    p.page = table->whole.page;
+    p.line = table->whole.line;
+    p.version = table->stamp.record_version;
+    p.digest.tables = basis;
     const struct shard_fetch what = { .with_payload = true };
     struct query_records chunk;
     SCOPED(json_free) struct json_doc *payload = NULL;
@@ -183,6 +189,17 @@ enum shoal_err sources_add_rows(struct sources *s, const struct sql_result *r)
     TRY(payload_parse(chunk.len > 0 ? chunk.records->payload : SLICE_LIT(""), &payload));
     TRY(passage_keep_metadata(json_root(payload), s->run->ctx->arena, &p));
     return sources_add_text(s, p, true);
+}
+
+static enum shoal_err add_query(struct sources *s, const struct sql_result *r)
+{
+    const struct table_scope scope = { s->run->collection, s->run->ctx, .filter = NULL };
+    struct table_basis basis = { .reach = REACH_NO_TABLE };
+    if (r->source.len > 0) {
+        TRY(table_basis_make(&scope, &r->source, r->listed,
+                             r->is_join ? REACH_ALL_TABLES : REACH_FAMILY, &basis, s->context.why));
+    }
+    return sources_add_rows(s, r, basis);
 }
 
 static enum shoal_err add_found(struct sources *s, const struct passages *found)
@@ -202,7 +219,7 @@ enum shoal_err sources_add_result(struct sources *s, const struct tool_call *cal
     case EVIDENCE_PASSAGES: return add_found(s, result->reply);
     case EVIDENCE_GREP_PAGE: return add_lines(s, result->reply);
     case EVIDENCE_READING: return add_reading(s, result->reply);
-    case EVIDENCE_SQL_RESULT: return sources_add_rows(s, result->reply);
+    case EVIDENCE_SQL_RESULT: return add_query(s, result->reply);
     default:
         return sources_add_text(s, (struct passage){ .title = call->name, .text = result->json },
                                 true);

@@ -28,7 +28,8 @@ SHOAL_MUST_CHECK enum shoal_err sources_add_text(struct sources *s, struct passa
                                                  bool is_doubtful);
 /* Adds the result of a query. One that reads no table has only the model's own numbers, so it is no
  * evidence, and no source is added. Nor is one without rows. */
-SHOAL_MUST_CHECK enum shoal_err sources_add_rows(struct sources *s, const struct sql_result *r);
+SHOAL_MUST_CHECK enum shoal_err sources_add_rows(struct sources *s, const struct sql_result *r,
+                                                 struct table_basis basis);
 SHOAL_MUST_CHECK enum shoal_err sources_add_result(struct sources *s, const struct tool_call *call,
                                                    const struct tool_result *result);
 

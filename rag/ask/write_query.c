@@ -176,7 +176,7 @@ static enum shoal_err run_query(struct answer_run *a, struct slice query, struct
     s->context.passages.len = 0;
     s->context.out = &unread;
     s->context.tokens_max = ROWS_TOKENS_MAX;
-    const enum shoal_err added = sources_add_rows(s, &result);
+    const enum shoal_err added = sources_add_rows(s, &result, a->table.basis);
     s->context.out = NULL;
     TRY(added);
     if (s->context.passages.len == 0) {

@@ -34,8 +34,8 @@ static enum shoal_err quote_rows(const struct table_search *s, const struct tabl
 
 /* Cites the passages of some rows, and puts their different numbers in `marks`, which is zeroed. */
 static enum shoal_err cite_rows(struct table_search *s, const struct table_candidate *c,
-                                const struct worded_source *rows, size_t len,
-                                size_t marks[MARKS_MAX], struct computation *out)
+                                const struct table_basis *basis, const struct worded_source *rows,
+                                size_t len, size_t marks[MARKS_MAX], struct computation *out)
 {
     size_t marks_len = 0;
     for (size_t i = 0; i < len && marks_len < MARKS_MAX; i++) {
@@ -46,6 +46,9 @@ static enum shoal_err cite_rows(struct table_search *s, const struct table_candi
         const char *in_chunk = memmem(p.text.data, p.text.len, line.data, line.len);
         const size_t mark = compute__cite(
             s->found, out, &p, in_chunk == NULL ? p.text : slice_make(in_chunk, line.len));
+        if (mark > 0) {
+            s->found->list[mark - 1].digest.tables = *basis;
+        }
         size_t at = 0;
         while (at < marks_len && marks[at] != mark) {
             at++;
@@ -60,7 +63,8 @@ static enum shoal_err put_cited(struct table_search *s, const struct table_candi
                                 const struct table_wording *w, struct answer_texts *t,
                                 struct computation *out)
 {
-    enum shoal_err rc = SHOAL_OK;
+    struct table_basis basis;
+    enum shoal_err rc = table_choice_basis(s, c, &basis);
     size_t said = 0;
     for (size_t i = 0, len = 0; i < w->sources_len && rc == SHOAL_OK; i += len) {
         const struct worded_source *rows = &w->sources[i];
@@ -70,7 +74,7 @@ static enum shoal_err put_cited(struct table_search *s, const struct table_candi
             len++;
         }
         const size_t begin = t->text.len + rows->begin - said;
-        rc = cite_rows(s, c, rows, len, marks, out);
+        rc = cite_rows(s, c, &basis, rows, len, marks, out);
         if (rc != SHOAL_OK) {
             return rc;
         }
@@ -271,6 +275,7 @@ static enum shoal_err describe_unsolved(const struct table_search *s,
         out->word = slice_make(s->terms.text.data + t->begin, t->end - t->begin);
     }
     out->series = c->series;
+    TRY(table_choice_basis(s, c, &out->basis));
     return sql_schema_of(c->series.name, &c->table, s->request->question, s->arena, &out->schema);
 }
 

@@ -41,6 +41,7 @@ struct unsolved_table {
     struct table_series series; /* empty: there is none */
     struct slice schema;        /* see rag/tables/sql_schema.h */
     struct slice word;          /* of the question, which the planner has left over; may be empty */
+    struct table_basis basis;   /* of a query on the series */
 };
 
 struct computation {

@@ -5,6 +5,7 @@
 #include "rag/parts.h"
 #include "rag/retrieve/passage_metadata.h"
 #include "rag/tables/sql_name.h"
+#include "rag/tables/table_basis.h"
 #include "server/gateway/gateway_config.h"
 #include "text/table_block.h"
 
@@ -205,6 +206,7 @@ static enum shoal_err ask_stored(struct table_search *s, struct table_candidate 
     } else if (rc != SHOAL_OK) {
         return rc;
     }
+    c.listed = rc == SHOAL_OK && s->scope.filter == NULL ? alike : (struct table_list){};
     for (size_t i = 0; i < alike.len; i++) {
         if (alike.series[i].len > c.covered.len && series_has(&alike.series[i], t)) {
             c.covered = alike.series[i];
@@ -312,6 +314,17 @@ enum shoal_err table_choice_ask(struct table_search *s)
         }
     }
     return rc;
+}
+
+/* A question that names one table of a series does not depend on the others. */
+enum shoal_err table_choice_basis(const struct table_search *s, const struct table_candidate *c,
+                                  struct table_basis *out)
+{
+    *out = (struct table_basis){ .reach = REACH_NO_TABLE };
+    const enum table_reach reach = c->series.len < c->covered.len ? REACH_DOCUMENT : REACH_FAMILY;
+    return c->series.len == 0
+               ? SHOAL_OK
+               : table_basis_make(&s->scope, &c->series, c->listed, reach, out, s->why);
 }
 
 enum shoal_err table_choice_passage(const struct table_search *s, const struct table_candidate *c,

@@ -25,6 +25,7 @@ struct table_candidate {
     struct passage passage;      /* that has led to it */
     struct table_series series;  /* of its rows; empty: they are those of the passage */
     struct table_series covered; /* the tables that need not be asked besides */
+    struct table_list listed;    /* as table_basis_make() takes it */
     struct loaded_table *loaded; /* a reference; NULL without a series */
     bool is_first;               /* The first passage's document has led to it. */
     enum source_state state;
@@ -49,6 +50,10 @@ struct table_search {
 /* The search must be released, also after an error. */
 SHOAL_MUST_CHECK enum shoal_err table_choice_ask(struct table_search *s);
 void table_choice_release(struct table_search *s);
+/* Gives what the candidate's answer depends on beside its cited passages. */
+SHOAL_MUST_CHECK enum shoal_err table_choice_basis(const struct table_search *s,
+                                                   const struct table_candidate *c,
+                                                   struct table_basis *out);
 /* Gives the passage in which a row begins, or the candidate's own if that is gone by now. */
 SHOAL_MUST_CHECK enum shoal_err table_choice_passage(const struct table_search *s,
                                                      const struct table_candidate *c, size_t row,

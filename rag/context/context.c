@@ -4,6 +4,7 @@
 #include "base/scan.h"
 #include "base/scope.h"
 #include "rag/answer/prompt.h"
+#include "rag/citation/versions.h"
 #include "rag/retrieve/keywords.h"
 #include "rag/retrieve/passage_metadata.h"
 #include "text/hit_text.h"
@@ -91,6 +92,9 @@ static enum shoal_err print(struct context_text *c, struct piece p, uint64_t tok
     const size_t i = c->passages.len;
     p.head.number = i + 1;
     TRY(passage_show_metadata(c->show_metadata, c->ctx->arena, &p.head));
+    if (c->show_metadata.len > 0 && !p.head.has_partial_metadata) {
+        p.head.digest.metadata = passage_digest_of_metadata(p.head.metadata);
+    }
     TRY(piece_keep(&p, c->collection, c->ctx->arena, &c->passages.list[i], &c->origins[i]));
     c->passages.len++;
     c->tokens_max -= tokens;
@@ -124,6 +128,13 @@ static enum shoal_err print_cut(struct context_text *c, const struct piece *whol
     return print(c, cut, tokens, &scratch);
 }
 
+/* Gives versions to the passages from `first` on. */
+static enum shoal_err add_versions(struct context_text *c, size_t first)
+{
+    return citations_add_versions(c->collection, c->ctx, c->passages.list + first,
+                                  c->passages.len - first, c->why);
+}
+
 enum shoal_err context_add_piece(struct context_text *c, const struct piece *p)
 {
     SCOPED(arena_release) struct arena scratch = arena_make(SCRATCH_BYTES_MAX);
@@ -135,8 +146,10 @@ enum shoal_err context_add_piece(struct context_text *c, const struct piece *p)
     struct piece whole = *p;
     TRY(passages_complete_metadata(c->collection, c->ctx, &c->passages, &whole.head, 1, c->why));
     TRY(measure(c, whole, &scratch, &tokens));
-    return tokens <= c->tokens_max ? print(c, whole, tokens, &scratch)
-                                   : print_cut(c, &whole, SLICE_LIT(""), SLICE_LIT(""));
+    const size_t known = c->passages.len;
+    TRY(tokens <= c->tokens_max ? print(c, whole, tokens, &scratch)
+                                : print_cut(c, &whole, SLICE_LIT(""), SLICE_LIT("")));
+    return add_versions(c, known);
 }
 
 /* --- documents -------------------------------------------------------------------------------- */
@@ -458,6 +471,7 @@ enum shoal_err context_add_hits(struct context_text *c, const struct passage *hi
     SCOPED(filling_free) struct filling *f = mem_calloc(1, sizeof(*f));
     TRY_ALLOC(f);
     assert(len <= PASSAGES_MAX);
+    const size_t known = c->passages.len;
     f->context = c;
     f->hits = hits;
     f->hits_len = len;
@@ -475,5 +489,5 @@ enum shoal_err context_add_hits(struct context_text *c, const struct passage *hi
     for (struct context_entry *e = f->entries; e < f->entries + f->len; e++) {
         TRY(print(c, e->piece, e->tokens, &e->scratch));
     }
-    return SHOAL_OK;
+    return add_versions(c, known);
 }

@@ -47,6 +47,7 @@ enum shoal_err piece_of_run(const struct passage *hit, const struct excerpt *e, 
     };
     struct passage *head = &out->head;
     head->context = slice_make(f->text.data, f->text.len - fragment_own_text(f).len);
+    head->version = e->version;
     head->section = f->heading;
     head->begin = f->begin;
     head->end = e->fragments[end - 1].end;
@@ -177,14 +178,27 @@ static enum shoal_err keep_text(const struct piece *p, struct arena *arena, stru
     return add_boxes(out, &p->head, arena);
 }
 
-static enum shoal_err keep_chunks(const struct piece *p, const struct collection *c,
+/* Reads the chunks of a run, and gives the passage the digest of them all. */
+static enum shoal_err read_chunks(const struct piece *p, const struct collection *c,
                                   struct arena *arena, struct passage *out, struct passage *chunks)
 {
     for (size_t i = 0; i < p->chunks_len; i++) {
         const struct query_hit point = { .id = p->records[i].id, .payload = p->records[i].payload };
-        const size_t at = p->fragments[i].at - begin_of(p);
         bool is_passage = false;
         TRY(passage_read(c, &point, arena, &chunks[i], &is_passage));
+        out->digest.text = passage_digest_extend(i == 0 ? 0 : out->digest.text,
+                                                 chunks[i].digest.text);
+        out->digest.before = point_id_compare(&point.id, &out->id) == 0 ? i : out->digest.before;
+        out->digest.after = i - out->digest.before;
+    }
+    return SHOAL_OK;
+}
+
+static enum shoal_err keep_chunks(const struct piece *p, struct arena *arena, struct passage *out,
+                                  struct passage *chunks)
+{
+    for (size_t i = 0; i < p->chunks_len; i++) {
+        const size_t at = p->fragments[i].at - begin_of(p);
         chunks[i].text = line_from(out->text, out->context.len + at);
         const size_t own = fragment_own_text(&p->fragments[i]).len;
         chunks[i].text.len = own < chunks[i].text.len ? own : chunks[i].text.len;
@@ -198,13 +212,15 @@ enum shoal_err piece_keep(const struct piece *p, const struct collection *c, str
                           struct passage *out, struct piece_origin *origin)
 {
     const size_t len = p->is_cut || p->is_plain ? 0 : p->chunks_len + (p->chunks_len == 0);
-    *origin = (struct piece_origin){ arena_array(arena, len, sizeof(*origin->chunks)), len };
+    const size_t room = len > 0 ? len : p->chunks_len;
+    *origin = (struct piece_origin){ arena_array(arena, room, sizeof(*origin->chunks)), len };
     TRY_ALLOC(origin->chunks);
     *out = p->head;
     out->quote.len = 0;
     if (p->is_cut || p->chunks_len > 0) {
         TRY(keep_text(p, arena, out));
-        return p->is_cut ? SHOAL_OK : keep_chunks(p, c, arena, out, origin->chunks);
+        TRY(read_chunks(p, c, arena, out, origin->chunks));
+        return p->is_cut ? SHOAL_OK : keep_chunks(p, arena, out, origin->chunks);
     }
     if (len > 0) {
         origin->chunks[0] = p->head;

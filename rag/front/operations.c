@@ -67,7 +67,7 @@ static const struct operation sources[] = {
 extern const struct handler mirror_documents_handler, select_files_handler,
     list_collections_handler, create_documents_handler, describe_collection_handler,
     change_collection_handler, drop_collection_handler, put_document_handler,
-    update_document_handler, delete_document_handler, get_passages_handler;
+    update_document_handler, delete_document_handler, get_passages_handler, check_citations_handler;
 
 static const struct operation documents[] = {
     /* documents and questions */
@@ -155,6 +155,8 @@ static const struct operation documents[] = {
       READS | SLOW, .handler = &sql_handler },
     { "ask", "POST", "/v1/collections/{c}/ask", NEEDS_READ, OPTIONS_SEARCH | OPTION_TENANT,
       READS | SLOW | GENERATES, .handler = &ask_handler },
+    { "check_citations", "POST", "/v1/collections/{c}/citations/check", NEEDS_READ,
+      OPTIONS_READ | OPTION_TENANT, READS | SLOW, .handler = &check_citations_handler },
 
     /* rollouts of language models */
     { "list_rollouts", "GET", "/v1/rollouts", NEEDS_OPERATOR, OPTION_TIMEOUT, READS | FREE | LISTS,

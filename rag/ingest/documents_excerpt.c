@@ -10,25 +10,28 @@
 enum shoal_err documents_open(struct open_document *d, struct errbuf *why)
 {
     struct documents_head head = { .parts = 1 };
-    struct slice kept = { NULL, 0 };
-    struct buf ids;
-    enum shoal_err rc = documents_head_fetch_of(d->collection, d->tenant, d->ctx, &d->id, 1, &head,
-                                                why);
-    if (rc != SHOAL_OK) {
-        return rc;
-    }
+    TRY(documents_head_fetch_of(d->collection, d->tenant, d->ctx, &d->id, 1, &head, why));
     if (!head.is_there) {
         return err_set(why, SHOAL_ENOTFOUND, "no document `%.*s` is stored", (int)d->id.len,
                        d->id.data);
     }
-    d->title = head.title;
-    d->stamp = documents_stamp(&head);
-    d->is_whole = head.hash.len > 0;
+    return documents_open_head(d, &head, why);
+}
+
+enum shoal_err documents_open_head(struct open_document *d, const struct documents_head *head,
+                                   struct errbuf *why)
+{
+    struct slice kept = { NULL, 0 };
+    struct buf ids;
+    enum shoal_err rc = SHOAL_OK;
+    d->title = head->title;
+    d->stamp = documents_stamp(head);
+    d->is_whole = head->hash.len > 0;
     buf_init(&ids, SIZE_MAX / 2);
-    (void)buf_append(&ids, head.points, head.points_len * sizeof(*head.points));
-    struct documents_head own = head;
-    for (uint32_t part = 1; part < head.parts && rc == SHOAL_OK && own.is_there; part++) {
-        rc = documents_head_fetch_part(d->collection, d->ctx, &head, part, &own, why);
+    (void)buf_append(&ids, head->points, head->points_len * sizeof(*head->points));
+    struct documents_head own = *head;
+    for (uint32_t part = 1; part < head->parts && rc == SHOAL_OK && own.is_there; part++) {
+        rc = documents_head_fetch_part(d->collection, d->ctx, head, part, &own, why);
         (void)buf_append(&ids, own.points, own.points_len * sizeof(*own.points));
         d->is_whole = d->is_whole && own.is_there;
     }
@@ -115,6 +118,7 @@ enum shoal_err documents_excerpt(const struct open_document *d, size_t first, si
         const size_t len = end - at < FETCH_POINTS_MAX ? end - at : FETCH_POINTS_MAX;
         TRY(add_chunks(d, d->chunks + at, len, out, why));
     }
+    out->version = d->stamp.record_version;
     out->has_holes = out->len < end - first;
     const enum shoal_err rc = fragments_join(out->fragments, out->len, arena, &out->document);
     out->document.title = d->title;

@@ -26,6 +26,10 @@ struct open_document {
 
 /* Reads the heads. SHOAL_ENOTFOUND, or the errors of query_fetch(). */
 SHOAL_MUST_CHECK enum shoal_err documents_open(struct open_document *d, struct errbuf *why);
+/* Does the same with the first head, which the caller has fetched. */
+SHOAL_MUST_CHECK enum shoal_err documents_open_head(struct open_document *d,
+                                                    const struct documents_head *head,
+                                                    struct errbuf *why);
 /* Returns the number of the chunk with this id, or d->chunks_len. */
 size_t documents_find_chunk(const struct open_document *d, const struct point_id *id);
 /* Reads those of the points that the filter lets through, in any order. */
@@ -39,7 +43,8 @@ struct excerpt {
     struct fragment *fragments;   /* the chunks that were read */
     struct shard_record *records; /* their points, in the same order */
     size_t len;
-    bool has_holes; /* Some chunks are gone, or the filter hides them. */
+    uint64_t version; /* of the document that has them; 0: not known */
+    bool has_holes;   /* Some chunks are gone, or the filter hides them. */
 };
 
 /* Reads the chunks [first, end), as far as the document has them. Errors as query_fetch() and

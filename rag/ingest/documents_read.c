@@ -25,6 +25,7 @@ struct stored_window {
     uint32_t stamp;           /* of the document's hash, which stays when it gets its vectors */
     struct offset_range rest; /* that is left to read */
     const struct shard_record *records;
+    uint64_t version;
     bool has_holes;
     bool has_file_lines; /* Its original is kept, and its reader has counted the lines of that. */
 };
@@ -72,6 +73,7 @@ static enum shoal_err fetch(struct window *w, size_t first, size_t end, struct a
     }
     s->has_holes |= e.has_holes;
     s->records = e.records;
+    s->version = e.version;
     w->document = e.document;
     w->fragments = e.fragments;
     w->len = e.len;
@@ -221,6 +223,7 @@ static enum shoal_err read_page(struct stored_window *s, const struct reading_qu
     }
     out->window = (struct window){ .fragments = w->fragments, .len = w->len };
     out->records = s->records;
+    out->version = s->version;
     out->range = (struct offset_range){ window_offset(w, from), window_offset(w, to) };
     const struct block *b = out->selection.blocks;
     for (uint32_t i = 0; i < out->selection.blocks_len; i = document_skip(&out->selection, i)) {

@@ -44,6 +44,7 @@ struct document_reading {
     uint64_t namesakes; /* how many sections fit the name */
 
     const struct shard_record *records; /* the points of the window's fragments */
+    uint64_t version;                   /* of the document that has them */
 };
 
 /* SHOAL_ENOTFOUND: no such document, section, page or line. SHOAL_ECONFLICT: the document has

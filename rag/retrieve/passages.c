@@ -1,5 +1,6 @@
 #include "rag/retrieve/passages.h"
 
+#include "base/json/json_members.h"
 #include "base/log.h"
 #include "base/scan.h"
 #include "base/utf8.h"
@@ -129,6 +130,15 @@ static float baseline_of(const struct collection *c)
                : fingerprint_baseline(c->fingerprint);
 }
 
+/* Only a document's head has its version (rag/ingest/documents_head.h). */
+static uint64_t version_in(struct json_value payload, const struct passage_payload *p)
+{
+    struct json_value ids;
+    const bool is_head = p->chunk == 0 && p->document.len > 0 &&
+                         json_get(payload, "chunk_ids", &ids);
+    return is_head ? json_u64_or(payload, "version", 1) : 0;
+}
+
 /* Reads all but the similarity, whose baseline is the same for all hits. */
 static enum shoal_err read_payload(const struct collection *c, const struct query_hit *hit,
                                    struct arena *arena, struct passage *out, bool *is_passage)
@@ -152,7 +162,9 @@ static enum shoal_err read_payload(const struct collection *c, const struct quer
                              .line = p.line,
                              .spans = p.spans,
                              .blocks = p.blocks,
-                             .logit = NAN };
+                             .logit = NAN,
+                             .digest.text = passage_digest_of_chunk(&p),
+                             .version = version_in(json_root(doc), &p) };
     if (p.end > p.begin && p.end - p.begin < p.text.len) {
         out->context = slice_make(p.text.data, p.text.len - (size_t)(p.end - p.begin));
     }

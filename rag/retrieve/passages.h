@@ -11,6 +11,7 @@
 #include "query/query.h"
 #include "rag/backlog.h"
 #include "rag/given_vectors.h"
+#include "rag/retrieve/passage_digest.h"
 #include "server/documents/layout.h"
 #include "server/gateway/gateway.h"
 #include "server/service/search_timings.h"
@@ -74,6 +75,8 @@ struct passage {
     float boost;                /* of its relevance, by recency.h; 0: that was not asked for */
     uint64_t dated_s;           /* the time since 1970 that has given it; 0: none */
     const struct passage_excerpt *excerpt; /* excerpt.h; NULL: none was asked for */
+    struct passage_digest digest;
+    uint64_t version; /* of a document that has this text (rag/citation/versions.h); 0: not known */
 };
 
 struct passages {
@@ -190,7 +193,7 @@ size_t passages_bring_forward(struct passages *found, size_t to, const struct pa
  * before it, or empty. */
 struct slice passage_heading(const struct passage *p, struct slice *above);
 
-extern const struct json_type passage_type, passage_box_type;
+extern const struct json_type passage_type, passage_box_type, passage_id_type;
 extern const struct json_type passage_citation_type; /* a passage without its text */
 extern const struct json_type passages_type;
 

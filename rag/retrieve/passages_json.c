@@ -9,8 +9,7 @@ static void write_id(struct json_writer *w, const void *id)
     json_put_string(w, slice_make(text, point_id_print(id, text)));
 }
 
-static const struct json_type id_text_type = { .schema = "{\"type\":\"string\"}",
-                                               .write = write_id };
+const struct json_type passage_id_type = { .schema = "{\"type\":\"string\"}", .write = write_id };
 
 static const struct json_key box_keys[] = {
     { JSON_FIELD("page", struct passage_box, page), .required = true,
@@ -35,6 +34,11 @@ static bool spans_pages(const void *passage)
     return p->page > 0 && p->last_page > p->page;
 }
 
+static bool has_digest(const void *passage)
+{
+    return passage_digest_is_set(&((const struct passage *)passage)->digest);
+}
+
 static const struct json_key place_keys[] = {
     { JSON_FIELD("number", struct passage, number),
       .description = "Its position in this list, from 1." },
@@ -49,8 +53,13 @@ static const struct json_key place_keys[] = {
       .description =
           "How likely it answers, from 0 to 1: by the reranker, or else by its vector and "
           "words. It is low for a question in other words, even if it answers." },
-    { JSON_FIELD_AS("id", struct passage, id, id_text_type),
+    { JSON_FIELD_AS("id", struct passage, id, passage_id_type),
       .description = "The id of its point." },
+    { JSON_FIELD("version", struct passage, version), .if_empty = JSON_LEFT_OUT,
+      .description = "In an answer or a context, the version of the document that had this text." },
+    { JSON_FIELD_AS("digest", struct passage, digest, passage_digest_type),
+      .if_empty = JSON_LEFT_OUT, .is_there = has_digest,
+      .description = "An opaque text by which `citations/check` tells whether it still stands." },
     { JSON_FIELD("begin", struct passage, begin),
       .description = "The byte at which it begins in the document's plain text." },
     { JSON_FIELD("end", struct passage, end), .description = "The byte after its end." },
@@ -61,7 +70,8 @@ static const struct json_key place_keys[] = {
     { JSON_FIELD("metadata_omitted", struct passage, has_large_metadata), .if_empty = JSON_LEFT_OUT,
       .description = "The metadata are over 64 KiB. The list of documents has them." },
     { JSON_FIELD("page", struct passage, page), .if_empty = JSON_LEFT_OUT,
-      .description = "The page on which it begins, from 1." },
+      .description = "The page on which it begins, from 1. In a search it is the page that fits "
+                     "best, and in a citation that of the quote." },
     { JSON_FIELD("last_page", struct passage, last_page), .if_empty = JSON_LEFT_OUT,
       .is_there = spans_pages, .description = "The page on which it ends, if that is another." },
     { JSON_FIELD("line", struct passage, line), .if_empty = JSON_LEFT_OUT,

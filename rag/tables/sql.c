@@ -326,8 +326,12 @@ static enum shoal_err put_result(struct sql_tables *all, sqlite3_stmt *asked,
                                 .is_truncated = code == SQLITE_ROW,
                                 .is_unconfirmed = is_unconfirmed,
                                 .has_mixed_units = has_mixed_units,
-                                .source = all->used == NULL ? NULL : all->used->series.tables,
                                 .provenance = read };
+    if (all->used != NULL) {
+        out->is_join = all->used->next != NULL;
+        out->source = all->used->series;
+        out->listed = all->scope->filter == NULL ? all->list : (struct table_list){};
+    }
     return rc;
 }
 

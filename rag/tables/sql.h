@@ -14,7 +14,9 @@ struct sql_result {
     struct slice columns, rows, warnings;
     bool is_truncated, is_unconfirmed; /* the latter of a table that it has read */
     bool has_mixed_units;              /* It has been warned of a column of units. */
-    const struct stored_table *source; /* one of the tables that it has read; NULL: none */
+    bool is_join;                      /* It has read more than one series. */
+    struct table_series source;        /* one of those that it has read; empty: none */
+    struct table_list listed;          /* as table_basis_make() takes it, after sql_run() */
     struct provenance provenance;      /* of all those, and of the tables that warnings name */
 };
 

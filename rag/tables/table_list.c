@@ -127,6 +127,17 @@ static int64_t arrival_of(const struct documents_head *head)
     return head->created_us % 1000000 == 0 ? 0 : head->created_us;
 }
 
+/* A client may give any hash for its file, so the hash and the revisions of the parts count too. */
+uint64_t table_list_content(const struct documents_head *head)
+{
+    uint64_t digest = documents_mix(documents_mix(0, head->tenant), head->document);
+    digest = documents_mix(documents_mix(digest, head->hash), head->part_hash);
+    for (size_t i = 1; i < head->revisions_len; i++) {
+        digest = documents_mix(digest, head->revisions[i]);
+    }
+    return digest;
+}
+
 static enum shoal_err read_document(struct table_lister *r, const struct documents_head *first)
 {
     const size_t before = r->tables.len;
@@ -136,6 +147,7 @@ static enum shoal_err read_document(struct table_lister *r, const struct documen
                                 .document = keep(r, first->document),
                                 .tenant = keep(r, first->tenant),
                                 .stamp = documents_stamp(first),
+                                .content = table_list_content(first),
                                 .arrival = arrival_of(first),
                                 .shard_key = slice_from_str(r->group->shards[0].key),
                                 .is_partial = first->hash.len == 0 };

@@ -36,6 +36,7 @@ struct stored_table {
     const struct collection *collection; /* the part that has its shard key */
     struct slice document, tenant, shard_key;
     struct document_stamp stamp;
+    uint64_t content; /* see table_list_content() */
     int64_t
         arrival; /* Its document was first stored then. Earlier ones choose their names first. */
     struct stored_piece *pieces, *last;
@@ -92,6 +93,9 @@ const struct stored_table *table_list_left_out(const struct table_list *list,
 /* Returns a table of another document whose file would give it the series' name, or NULL. */
 const struct stored_table *table_list_namesake(const struct table_list *list,
                                                const struct table_series *series);
+
+/* Returns a digest of a document's id and content, which its metadata and readers do not change. */
+uint64_t table_list_content(const struct documents_head *head);
 
 /* Adds the documents of the tables. */
 void table_list_add_provenance(const struct stored_table *tables, size_t len, struct arena *arena,
