@@ -12,7 +12,7 @@ static const struct json_key excerpt_keys[] = {
       .description = "The byte of the passage's `text` at which it begins." },
     { JSON_FIELD("end", struct passage_excerpt, end), .description = "The byte after its end." },
     { JSON_FIELD("page", struct passage_excerpt, page), .if_empty = JSON_LEFT_OUT,
-      .description = "The page on which it begins, from 1." },
+      .description = "Its page, from 1; of several, the one that fits best." },
     { JSON_FIELD("keywords", struct passage_excerpt, keywords),
       .description = "The words to highlight: the question without its stop words." },
     { JSON_FIELD("blocks", struct passage_excerpt, blocks), .if_empty = JSON_LEFT_OUT,
@@ -21,6 +21,16 @@ static const struct json_key excerpt_keys[] = {
 const struct json_type passage_excerpt_type = {
     .name = "Excerpt", JSON_OBJECT_TYPE(struct passage_excerpt, excerpt_keys)
 };
+
+/* Gives the page on which `match` begins, unless `piece` has more of the keywords on another. */
+static enum shoal_err find_page(const struct passage *p, struct slice match, struct slice piece,
+                                struct slice keywords, struct arena *arena, uint64_t *page)
+{
+    struct passage narrowed = *p;
+    TRY(spans_narrow(&narrowed, &match, 1, arena));
+    *page = narrowed.page;
+    return spans_find_best_page(&narrowed, piece, keywords, arena, page);
+}
 
 enum shoal_err excerpt_choose(struct slice question, struct passage *p, struct arena *arena)
 {
@@ -32,14 +42,25 @@ enum shoal_err excerpt_choose(struct slice question, struct passage *p, struct a
         return SHOAL_ENOMEM;
     }
     piece = text_holds(p->text, piece) ? piece : p->text;
-    struct passage narrowed = *p;
-    const enum shoal_err rc = spans_narrow(&narrowed, &piece, 1, arena);
     e->begin = (uint64_t)(piece.data - p->text.data);
     e->end = e->begin + piece.len;
-    e->page = narrowed.page;
     e->blocks = p->blocks;
     p->excerpt = e;
-    return rc;
+    return find_page(p, piece, piece, e->keywords, arena, &e->page);
+}
+
+enum shoal_err excerpt_name_page(struct slice question, struct passage *p, struct arena *arena)
+{
+    struct slice keywords;
+    if (p->excerpt != NULL) {
+        p->page = p->excerpt->page;
+        return SHOAL_OK;
+    }
+    if (p->spans.len == 0) {
+        return SHOAL_OK;
+    }
+    TRY(keywords_text(question, arena, &keywords));
+    return find_page(p, p->snippet, p->text, keywords, arena, &p->page);
 }
 
 /* Widens *r by the parts [first, end), unless it would become too long. */

@@ -9,7 +9,7 @@
 
 struct passage_excerpt {
     uint64_t begin, end; /* in the passage's text */
-    uint64_t page;       /* on which it begins; 0: not known */
+    uint64_t page;       /* that has the most of the keywords; 0: not known */
     struct slice keywords;
     struct slice blocks; /* of the passage */
 };
@@ -19,6 +19,10 @@ extern const struct json_type passage_excerpt_type;
  * text that they must have, or is empty. SHOAL_ENOMEM. */
 SHOAL_MUST_CHECK enum shoal_err excerpt_quote_blocks(struct slice question, struct slice match,
                                                      struct passage *p, struct arena *arena);
+/* Makes p->page the page of the hit's match, where the passage has several. Its blocks count their
+ * pages from the first, so they cannot be read afterwards. SHOAL_ENOMEM. */
+SHOAL_MUST_CHECK enum shoal_err excerpt_name_page(struct slice question, struct passage *p,
+                                                  struct arena *arena);
 /* Sets p->excerpt and p->parts. SHOAL_ENOMEM. */
 SHOAL_MUST_CHECK enum shoal_err excerpt_choose(struct slice question, struct passage *p,
                                                struct arena *arena);

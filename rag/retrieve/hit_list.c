@@ -138,5 +138,10 @@ enum shoal_err hit_list_find(struct gateway *g, const struct collection *c,
     out->all_len = l.len;
     out->len = l.len < PASSAGES_MAX ? l.len : PASSAGES_MAX;
     memcpy(out->list, l.hits, out->len * sizeof(*l.hits));
+    /* A reply shows `all`, and a context is made of `list`. */
+    for (size_t i = 0; q->budget.tokens == 0 && i < l.len; i++) {
+        l.hits[i].version = 0; /* Only the first passage of a document would have one. */
+        TRY(excerpt_name_page(q->text, &l.hits[i], ctx->arena));
+    }
     return SHOAL_OK;
 }

@@ -1,6 +1,7 @@
 #include "rag/retrieve/spans.h"
 
 #include "base/scan.h"
+#include "text/overlap.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -90,10 +91,11 @@ static struct passage_box box_of(struct page_box b)
                                  b.bottom / units };
 }
 
-enum shoal_err spans_narrow(struct passage *p, const struct slice *quotes, size_t len,
-                            struct arena *arena)
+/* Reads the passage's spans, if it has any, and gives the text that they count in. */
+static enum shoal_err open_spans(const struct passage *p, struct arena *arena,
+                                 struct quoted_spans *out, struct slice *own)
 {
-    struct quoted_spans s = { .len = 0 };
+    *own = p->text;
     if (p->spans.len == 0 || p->end <= p->begin || p->end - p->begin > p->text.len) {
         return SHOAL_OK;
     }
@@ -101,9 +103,18 @@ enum shoal_err spans_narrow(struct passage *p, const struct slice *quotes, size_
     if (text == NULL) {
         return SHOAL_ENOMEM;
     }
-    read_spans(text, &s);
-    const struct slice own = line_from(p->text, p->text.len - (size_t)(p->end - p->begin));
-    for (size_t i = 0; i < len; i++) {
+    read_spans(text, out);
+    *own = line_from(p->text, p->text.len - (size_t)(p->end - p->begin));
+    return SHOAL_OK;
+}
+
+enum shoal_err spans_narrow(struct passage *p, const struct slice *quotes, size_t len,
+                            struct arena *arena)
+{
+    struct quoted_spans s = { .len = 0 };
+    struct slice own;
+    TRY(open_spans(p, arena, &s, &own));
+    for (size_t i = 0; i < len && s.len > 0; i++) {
         mark_quote(&s, own, quotes[i]);
     }
     if (s.first == NULL) {
@@ -121,5 +132,45 @@ enum shoal_err spans_narrow(struct passage *p, const struct slice *quotes, size_
             boxes[p->boxes_len++] = box_of(s.list[i]);
         }
     }
+    return SHOAL_OK;
+}
+
+/* Returns what the piece has of own[begin, end). Both lie in one text. */
+static struct slice share_of(struct slice own, size_t begin, size_t end, struct slice piece)
+{
+    const char *from = own.data + (begin < own.len ? begin : own.len);
+    const char *to = own.data + (end < own.len ? end : own.len);
+    from = from > piece.data ? from : piece.data;
+    to = to < piece.data + piece.len ? to : piece.data + piece.len;
+    return slice_make(from, to > from ? (size_t)(to - from) : 0);
+}
+
+enum shoal_err spans_find_best_page(const struct passage *p, struct slice piece,
+                                    struct slice keywords, struct arena *arena, uint64_t *page)
+{
+    struct quoted_spans s = { .len = 0 };
+    struct slice own;
+    TRY(open_spans(p, arena, &s, &own));
+    struct overlap_text texts[DOCUMENT_SPANS_MAX];
+    uint32_t pages[DOCUMENT_SPANS_MAX];
+    size_t len = 0;
+    for (size_t i = 0, begin = 0; i < s.len; i++) {
+        if (i + 1 == s.len || s.list[i + 1].page != s.list[i].page) {
+            texts[len] = (struct overlap_text){ { share_of(own, begin, s.list[i].end, piece) } };
+            pages[len++] = s.list[i].page;
+            begin = s.list[i].end;
+        }
+    }
+    if (len < 2) {
+        return SHOAL_OK;
+    }
+    float overlap[DOCUMENT_SPANS_MAX];
+    TRY(overlap_measure(keywords, texts, len, arena, overlap, NULL));
+    size_t best = 0;
+    for (size_t i = 1; i < len; i++) {
+        const bool wins_tie = pages[i] == *page && overlap[i] >= overlap[best];
+        best = overlap[i] > overlap[best] || wins_tie ? i : best;
+    }
+    *page = pages[best];
     return SHOAL_OK;
 }

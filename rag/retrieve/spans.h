@@ -23,5 +23,10 @@ void spans_put(struct json_writer *w, const struct page_box *spans, size_t len);
  * found, or if it has no spans. SHOAL_ENOMEM. */
 SHOAL_MUST_CHECK enum shoal_err spans_narrow(struct passage *p, const struct slice *quotes,
                                              size_t len, struct arena *arena);
+/* Changes *page to the page on which `piece` has the most of the keywords, unless that is no more
+ * than on *page. The piece is a part of the passage's text. SHOAL_ENOMEM. */
+SHOAL_MUST_CHECK enum shoal_err spans_find_best_page(const struct passage *p, struct slice piece,
+                                                     struct slice keywords, struct arena *arena,
+                                                     uint64_t *page);
 
 #endif
