@@ -20,6 +20,7 @@ const OPERATIONS = [
   "search_passages",
   "get_context",
   "ask",
+  "check_citations",
 ];
 /** These belong to no single operation. */
 const COMMON_SCHEMAS = ["Envelope", "Error"];

@@ -33,6 +33,8 @@ from .folder import Folder, open_folder
 from .results import (
     Annotation,
     Answer,
+    CitationCheck,
+    CitationStatus,
     Context,
     Document,
     Documents,
@@ -63,6 +65,8 @@ __all__ = [
     "AnswerStream",
     "Canceled",
     "Change",
+    "CitationCheck",
+    "CitationStatus",
     "Collection",
     "Context",
     "Database",

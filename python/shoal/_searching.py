@@ -5,7 +5,7 @@ from __future__ import annotations
 import datetime
 import warnings
 from abc import ABC, abstractmethod
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Literal
 
 from . import _embedding
@@ -14,7 +14,7 @@ from ._connection import Connection
 from ._documents import ShardKey, _key
 from ._verbs import Filter
 from .embedder import Chosen
-from .results import Answer, Context, Passages, has_every_shard
+from .results import Answer, CitationCheck, Context, Passage, Passages, has_every_shard
 
 if TYPE_CHECKING:
     from ._arrays import Vector
@@ -23,7 +23,10 @@ Question = str | Sequence[Mapping[str, str]]
 Recency = float | datetime.timedelta | Mapping[str, Any]
 Effort = Literal["quick", "auto", "thorough"]
 AnswerText = Literal["bare", "marked"]
+Cited = Answer | Context | Mapping[str, Any] | Iterable[Passage | Mapping[str, Any]]
 
+#: The server reads these members of a citation.
+CHECKED_MEMBERS = ("document", "tenant", "id", "digest", "quote", "uncited")
 QUERY_CUT = "the query is too long for the embedder, which has cut it"
 
 
@@ -209,6 +212,24 @@ class DocumentSearch(ABC):
             partial=partial,
         ) as stream:
             return stream.answer
+
+    def check_citations(self, cited: Cited, *, shard_key: ShardKey | None = None) -> CitationCheck:
+        """Tells whether the passages that an earlier answer has cited still stand.
+
+        :param cited: an answer, a context, or up to 256 citations, sources or passages. They may
+            be dictionaries, as ``Answer.to_dict`` and the HTTP API give them.
+        """
+        sent = [{name: c.get(name) for name in CHECKED_MEMBERS} for c in _citations_of(cited)]
+        body = {"citations": sent, **_key(shard_key)}
+        return CitationCheck.of(self._call("POST", "/citations/check", body))
+
+
+def _citations_of(cited: Cited) -> list[Mapping[str, Any]]:
+    """An answer has both citations and passages, and stands only on the former."""
+    whole = vars(cited) if isinstance(cited, (Answer, Context, Passage)) else cited
+    if isinstance(whole, Mapping):
+        whole = whole.get("citations", whole.get("passages", [whole]))
+    return [c if isinstance(c, Mapping) else vars(c) for c in whole]
 
 
 def _request(

@@ -196,6 +196,7 @@ class AsyncCollection:
     set_metadata = _awaited(Collection.set_metadata)
     search = _awaited(Collection.search)
     context = _awaited(Collection.context)
+    check_citations = _awaited(Collection.check_citations)
     eval = _awaited(Collection.eval)
     grep = _awaited(Collection.grep)
     outline = _awaited(Collection.outline)

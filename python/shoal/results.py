@@ -130,6 +130,10 @@ class Passage:
     metadata_omitted: bool = field(default=False, repr=False)
     #: With ``recency``, the factor that its age gives it.
     boost: float | None = field(default=None, repr=False)
+    #: In an answer or a context, the version of the document that had this text.
+    version: int | None = field(default=None, repr=False)
+    #: By this opaque text ``check_citations`` tells whether the passage still stands.
+    digest: str | None = field(default=None, repr=False)
 
     @property
     def place(self) -> str:
@@ -380,6 +384,37 @@ class Answer:
         shown = html.escape("\n".join([self.text, *self._warnings()])).replace("\n", "<br>")
         hits = "<p>Sources:</p>" + _quotes_html("ul", self.sources) if self.sources else ""
         return f"<p>{shown}</p>" + _quotes_html("ol", self.citations) + hits
+
+
+@dataclass(frozen=True)
+class CitationStatus:
+    """What has become of a cited passage."""
+
+    #: "stands", "changed" or "gone"; "unknown" if the citation has no digest.
+    state: str
+    #: The version that its document has now.
+    version: int | None = None
+    #: These tell where a passage that stands is now, as in :class:`Passage`.
+    id: str | None = None
+    begin: int | None = None
+    end: int | None = None
+    page: int | None = None
+    line: int | None = None
+    boxes: Sequence[Mapping[str, float]] = field(default=(), hash=False, repr=False)
+
+
+@dataclass(frozen=True)
+class CitationCheck:
+    """Whether the citations of an earlier answer still stand."""
+
+    #: A passage that the answer cites has changed or is gone.
+    stale: bool
+    #: The status of each citation, in their order.
+    citations: Table[CitationStatus]
+
+    @classmethod
+    def of(cls, result: Mapping[str, Any]) -> CitationCheck:
+        return cls(result["stale"], Table(_known(CitationStatus, c) for c in result["citations"]))
 
 
 def _quotes_html(tag: str, passages: Passages) -> str:

@@ -16,6 +16,7 @@ import { isObject } from "./json.ts";
 import type * as t from "./records.ts";
 
 type Write = "put_documents" | "update_documents" | "mirror_documents";
+type Citations = readonly api.SentCitation[];
 
 /** The vectors of a text can have so many times its size. */
 const VECTORS_PER_TEXT = 16;
@@ -185,6 +186,22 @@ export class Collection<M extends object = t.Metadata> {
   /** Answers a question from the documents, with citations. */
   async ask(question: t.Question, options: t.AskOptions<M> = {}): Promise<api.Answer> {
     return this.#connection.result("ask", this.#place, await this.#asking(question, options));
+  }
+
+  /**
+   * Tells whether the passages that an earlier answer has cited still stand. It takes an answer, a
+   * context, or up to 256 citations, sources or passages.
+   */
+  checkCitations(
+    cited: Citations | { citations: Citations } | { passages: Citations },
+    options: CallOptions & Omit<api.CheckCitationsRequest, "citations"> = {},
+  ): Promise<api.CitationCheck> {
+    const list =
+      "citations" in cited ? cited.citations : "passages" in cited ? cited.passages : cited;
+    const citations = list.map(({ document, tenant, id, digest, quote, uncited }) => {
+      return { document, tenant, id, digest, quote, uncited };
+    });
+    return this.#connection.result("check_citations", this.#place, { ...options, citations });
   }
 
   /**

@@ -1,7 +1,7 @@
 // The entry point "shoal". It needs only `fetch`, so it runs in Node.js, browsers and workers.
 
 export type * as api from "./api.ts";
-export type { Answer, Citation } from "./api.ts";
+export type { Answer, Citation, CitationCheck } from "./api.ts";
 export { Collection } from "./collection.ts";
 export type { Caller, CallOptions, ReadOptions } from "./connection.ts";
 export type { Embedder, EmbedderChoice, Vector } from "./embedder.ts";

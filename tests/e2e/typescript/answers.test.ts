@@ -48,6 +48,18 @@ test("a question and a conversation are answered with a citation", async () => {
   assert.deepEqual(embedder.embedded, [QUESTION, QUESTION]);
 });
 
+test("an answer and a context know when they are stale", async () => {
+  const notes = connect().collection("checked", { embedder: topics() });
+  await notes.add({ id: "honey", text: `${TEXT}.` });
+  const [answer, context] = [await notes.ask(QUESTION, written), await notes.context(QUESTION)];
+  const { stale, citations } = await notes.checkCitations(answer);
+  assert.deepEqual([stale, citations[0]?.version], [false, answer.citations[0]?.version ?? 0]);
+  await notes.add({ id: "honey", text: "The honey is kept in the cellar." });
+  for (const cited of [answer, context, answer.sources]) {
+    assert.equal((await notes.checkCitations(cited)).citations[0]?.state, "changed");
+  }
+});
+
 test("a stream is whole even if each byte comes alone", async () => {
   const notes = through((bytes) => Array.from(bytes, (byte) => Uint8Array.of(byte)));
   const events = await Array.fromAsync(notes.stream(QUESTION, written));
