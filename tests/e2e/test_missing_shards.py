@@ -147,6 +147,11 @@ def test_a_search_of_documents(node, route, body):
         assert answer["result"]["verdict"] != "verified"
 
 
+def test_a_citation_in_a_missing_shard_is_not_called_gone(node):
+    cited = [{"document": f"export-{i}.csv"} for i in range(1, 9)]
+    assert_fails(node, "/v1/collections/docs/citations/check", {"citations": cited}, "docs")
+
+
 def test_openais_api_has_no_partial_results(node):
     chat = {"model": "docs", "messages": [{"role": "user", "content": QUESTION}]}
     assert_fails(node, "/v1/chat/completions", chat, "docs")

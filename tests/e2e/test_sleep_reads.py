@@ -153,7 +153,9 @@ def test_documents_words_contexts_and_tables_are_read_alike(pair: Pair) -> None:
         asked = {"text": text(rng, 3)} | ({"filter": {"year": 2000 + i}} if i % 2 else {})
         questions += [("POST", f"{path}/search", asked), ("POST", f"{path}/context", asked),
                       ("GET", f"{path}/documents/doc-{rng.randrange(60)}", None)]
-    questions += [("GET", path, None), ("GET", f"{path}/backlog", None),
+    cited = home.ok(*questions[2])["passages"]
+    questions += [("POST", f"{path}/citations/check", {"citations": cited}),
+                  ("GET", path, None), ("GET", f"{path}/backlog", None),
                   ("POST", f"{path}/documents/count", {}), ("POST", f"{path}/tables", {}),
                   ("POST", f"{path}/grep", {"pattern": "harbour mon"}),
                   ("POST", f"{path}/sql", {"query": "SELECT sum(fee) FROM fees"})]
