@@ -42,7 +42,8 @@ def store(request, tmp_path):
     if request.param == "directory":
         place = tmp_path / "elsewhere"
         yield (["--backup-to", str(place)], {},
-               lambda: {str(path): len(content) for path, content in contents(place)})
+               lambda: {str(path): len(content) for path, content in contents(place)
+                        if path != place / "gateways/store"})
         return
     with Bucket() as bucket:
         yield (["--backup-to", "s3://bucket/some/prefix"], bucket.environment(),

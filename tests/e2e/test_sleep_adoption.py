@@ -126,7 +126,7 @@ def test_nothing_sleeps_in_a_store_that_another_gateway_does_not_share(tmp_path)
     with server(tmp_path, "a") as a, server(tmp_path / "other", "b", roles="gateway",
                                             join=a.nng) as b:
         make(a, "c", 5)
-        until(lambda: list(tmp_path.glob("other/store/gateways/*")), [b])
+        until(lambda: list(tmp_path.glob("other/store/gateways/[0-9a-f]*")), [b])
         status, answer = a.call("POST", "/v1/collections/c/sleep?timeout=1")
         assert status == 409 and "could not wake there: b;" in answer["status"]["error"]
         until(lambda: all("do not share" in health(n)[0].get("trouble", "") for n in (a, b)), [a])
