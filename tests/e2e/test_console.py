@@ -84,7 +84,7 @@ def test_the_console_is_whole_and_small(server: Shoald) -> None:
     from_afar = {"Accept-Encoding": "gzip", "Forwarded": "for=192.0.2.1"}
     sent = [get(server, f"/dashboard/{file.name}", from_afar)[2] for file in FILES]
     print(sum(map(len, sent)), "bytes are sent;", len(gzip.compress(text.encode())), "as one gzip")
-    assert sum(map(len, sent)) < 300_000
+    assert sum(map(len, sent)) < 150_000
 
 
 def new_key(server: Shoald, tenant: str, settings: dict[str, object]) -> tuple[str, dict[str, str]]:

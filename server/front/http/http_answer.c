@@ -100,12 +100,24 @@ struct MHD_Response *http__answer_make(struct http_conn *c)
     return finish(MHD_create_response_from_buffer(body->len, data, MHD_RESPMEM_PERSISTENT), c);
 }
 
+/* An answer with an ETag is a file of a page. It shares TCP's first flight with dozens of others,
+ * so compressing it pays even if it is short. */
+static size_t coding_bytes_min(const struct http_response *res)
+{
+    for (size_t i = 0; i < res->fields_len; i++) {
+        if (strcmp(res->fields[i].name, "ETag") == 0) {
+            return 1;
+        }
+    }
+    return HTTP_CODING_BYTES_MIN;
+}
+
 void http__answer_encode(struct http_conn *c)
 {
     struct buf *body = &c->res.body;
     const enum http_coding coding = http_coding_asked(&c->req);
     struct buf coded;
-    if (body->failed != SHOAL_OK || c->res.has_file || body->len < HTTP_CODING_BYTES_MIN) {
+    if (body->failed != SHOAL_OK || c->res.has_file || body->len < coding_bytes_min(&c->res)) {
         return;
     }
     http_response_field(&c->res, "Vary", "Accept-Encoding");

@@ -158,7 +158,8 @@ def test_an_empty_open_server_says_what_to_do(tmp_path: pathlib.Path, visit: Vis
         for tab, text in {"Cluster": "To add a node", "Models": "No model is loaded",
                           "Sources": "No sources yet",
                           "Tenants": "No tenants yet", "Limits": "No limit is in use",
-                          "Backups": "No backups yet", "Publications": "Nothing is published"}.items():
+                          "Backups": "No backups yet",
+                          "Publications": "Nothing is published"}.items():
             follow(page, tab)
             expect(page.get_by_text(text)).to_be_visible()
         page.close()
