@@ -78,17 +78,15 @@ def measure(commit: str, folder: Path) -> None:
     make = subprocess.Popen(["make", "ask", "FOLDER=docs", f"Q={QUESTION}"], cwd=clone, text=True,
                             env=new_user(folder), stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
     assert make.stdout is not None
-    has_citation = False
     for line in make.stdout:
-        if "Now building the rest" in line:
-            break
         print(line, end="", file=sys.stderr, flush=True)
-        has_citation |= line.startswith("[1] ")
         if line.startswith("[deps] models: done"):
             built = sum(descendants().values())
-    whole = sum(descendants().values())
-    if not has_citation:
+        elif line.startswith("[1] "):
+            break
+    else:
         sys.exit("There was no answer with a citation.")
+    whole = sum(descendants().values())
 
     costs = (folder / "cache/steps").iterdir()
     steps = {path.name: float(path.read_text()) for path in costs if "probe" not in path.name}
