@@ -188,11 +188,11 @@ def test_the_build_shows_bytes_and_rate_of_the_models_that_it_wants(home, models
     assert [path for _, path, _ in hub.asked] == [f"/{BERT}/resolve/{COMMIT}/model.safetensors"]
 
 
-def test_make_ask_waits_only_for_the_three_models_of_an_english_answer(tmp_path):
+def test_make_ask_waits_only_for_the_four_models_of_an_english_answer(tmp_path):
     left_out = re.search(r'SHOAL_LEAVE_OUT="(.*?)"', (ROOT / "scripts/ask.sh").read_text())[1]
     env = {"PATH": "/usr/bin:/bin", "SHOAL_CACHE": str(tmp_path), "SHOAL_LEAVE_OUT": left_out}
     wanted = subprocess.check_output([ROOT / "deps/models.sh", "missing"], env=env, text=True)
     sizes = dict(re.findall(r"^\| (\S+) \|.* (\d+) MB \|$", (ROOT / "docs/models.md").read_text(),
                             re.MULTILINE))
-    assert len(wanted.split()) == 3
-    assert sum(int(sizes[name.partition("/")[2]]) for name in wanted.split()) < 1100
+    assert len(wanted.split()) == 4 and "nli-deberta" in wanted  # It verifies the quote.
+    assert sum(int(sizes[name.partition("/")[2]]) for name in wanted.split()) < 1400
