@@ -311,6 +311,8 @@ shoal_client_test(console_reading reading_screens e2e/clients/browser.txt)
 set_tests_properties(clients_console_reading PROPERTIES RUN_SERIAL FALSE COST 200)
 shoal_client_test(console_operating operating_screens e2e/clients/browser.txt)
 set_tests_properties(clients_console_operating PROPERTIES RUN_SERIAL FALSE COST 200)
+shoal_client_test(console_keeping keeping_screens e2e/clients/browser.txt)
+set_tests_properties(clients_console_keeping PROPERTIES RUN_SERIAL FALSE COST 200)
 shoal_client_test(example example_chat e2e/clients/browser.txt CONFIGURATIONS clients)
 # Every run has two users chat with a mock of a provider.
 shoal_client_test(example_two_users example_chat e2e/clients/browser.txt)

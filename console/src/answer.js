@@ -5,6 +5,7 @@ import { hasColumns, withTables } from "./evidence.js";
 import { count, duration, percent, place } from "./format.js";
 import { parseBlocks } from "./markdown.js";
 import { isSameDocument } from "./names.js";
+import { standingOf } from "./standing.js";
 import { badge, copyButton, meter, notice } from "./widgets.js";
 
 /** @typedef {(citation: Citation) => void} Open */
@@ -17,6 +18,18 @@ const VERDICTS = {
   no_answer: ["plain", "No answer", "Look at the sources, or try other words."],
 };
 
+/**
+ * These take the place of a verdict that was about the documents as they were.
+ * @type {Partial<Record<Standing, [Tone, string, string]>>}
+ */
+const OUTDATED = {
+  changed: ["warn", "Source changed", "This answer may be out of date."],
+  unknown: ["plain", "Not checked", "Its sources may have changed."],
+};
+
+/** A hit is weak below this relevance, or below this share of the best hit's, as for `shoal ask`. */
+const WEAK_RELEVANCE = 0.05;
+const WEAK_SHARE = 0.5;
 /** A source shows so many rows, items or paragraphs. The reader has all. */
 const BLOCKS_SHOWN = 6;
 /** Code, strong and emphasised words. A star within a word or between blanks is none of them. */
@@ -69,7 +82,7 @@ export function textView(text, isWritten, citations = [], open = () => {}) {
  * @param {Open} open
  */
 function source(citation, label, open) {
-  const { document, title, excerpt = [], marks, rows = 0, quote, problem } = citation;
+  const { document, title, excerpt = [], marks, rows = 0, quote, state, problem } = citation;
   let blocks = 0;
   const shown = pruned(excerpt, (block) => ++blocks <= BLOCKS_SHOWN && block);
   const more = Math.max(rows, blocks) - Math.min(blocks, BLOCKS_SHOWN);
@@ -86,6 +99,7 @@ function source(citation, label, open) {
     shown.length > 0 ? blocksView(shown, { marks }) : quote && h("q", { dir: "auto" }, quote),
     more > 0 &&
       h("small", {}, `The document has ${count(more, rows ? "more cited row" : "more cited line")}.`),
+    state === "changed" && h("div.row", {}, badge("warn", "Former text")),
     problem && h("small", {}, `The place could not be read: ${problem}`),
   );
 }
@@ -112,14 +126,21 @@ function sources(citations, open) {
   });
 }
 
+/** @param {Citation[]} hits the best first */
+export function strongHits(hits) {
+  const least = Math.max(WEAK_RELEVANCE, WEAK_SHARE * (hits[0]?.relevance ?? 0));
+  return hits.filter(({ relevance = 0 }) => relevance >= least);
+}
+
 /**
  * Shows hits of the search, each with its excerpt.
+ * @param {string} title
  * @param {Citation[]} hits
  * @param {Open} open
  */
-export function hitsView(hits, open) {
+export function hitsView(title, hits, open) {
   const shown = hits.map((hit) => source(hit, percent(hit.relevance ?? 0), open));
-  return hits.length > 0 && h("section.stack", { "aria-label": "Sources" }, h("small", {}, "Sources"), shown);
+  return hits.length > 0 && h("div.stack.hits", {}, h("small", {}, title), shown);
 }
 
 /**
@@ -177,17 +198,22 @@ function reasoning({ step, timings, model, generated }, { trace, passages }, ope
  * @param {Answer} answer
  * @param {Turn} turn
  * @param {Open} open
+ * @param {Child} offer stands below the verdict
  */
-export function answerView(answer, { citations, found }, open) {
-  const [tone, verdict, advice] = VERDICTS[answer.verdict];
+export function answerView(answer, turn, open, offer) {
+  const { citations, found } = turn;
+  const isAnswered = answer.verdict !== "no_answer";
+  const outdated = isAnswered && OUTDATED[standingOf(turn) ?? "unknown"];
+  const [tone, verdict, advice] = outdated || VERDICTS[answer.verdict];
   // The server also puts the notes at the end of the text.
   const text = answer.notes.reduceRight(
     (rest, note) => (rest.endsWith(note) ? rest.slice(0, -note.length).trimEnd() : rest),
     answer.answer.trimEnd(),
   );
   const isShown = (/** @type {Citation} */ hit) =>
-    answer.verdict === "verified" && citations.some(({ id }) => id === hit.id);
-  const hits = found?.sources.filter((hit) => !isShown(hit)) ?? [];
+    citations.some(({ id, quote, marks = [] }) => id === hit.id && (quote || marks.length > 0));
+  const best = found?.sources ?? [];
+  const hits = isAnswered ? strongHits(best).filter((hit) => !isShown(hit)) : best;
   return [
     answer.understood && h("small", {}, `Understood as: ${answer.understood}`),
     h("div.answer", {}, textView(text, answer.generated, citations, open)),
@@ -197,14 +223,15 @@ export function answerView(answer, { citations, found }, open) {
       "div.row.verdict",
       {},
       badge(tone, tone === "good" && icon("check"), verdict),
-      h("small", {}, answer.verdict !== "no_answer" && `${percent(answer.confidence)} confidence. `, advice),
+      h("small", {}, isAnswered && !outdated && `${percent(answer.confidence)} confidence. `, advice),
       answer.generated && h("small.writer", {}, answer.model),
       copyButton("Copy the answer", () => answer.answer),
     ),
-    answer.verdict === "no_answer"
-      ? hits.length === 0 && citations.map((nearest) => source(nearest, "Nearest", open))
-      : sources(citations, open),
-    hitsView(hits, open),
+    offer,
+    isAnswered
+      ? [citations.length > 0 && h("small", {}, "Sources"), sources(citations, open)]
+      : hits.length === 0 && citations.map((nearest) => source(nearest, "Nearest", open)),
+    hitsView(isAnswered ? "Also found" : "Nearest passages", hits, open),
     found && reasoning(answer, found, open),
   ];
 }

@@ -1,39 +1,37 @@
 // The screen Ask: a conversation with the documents of a collection.
-import { answerView, hitsView, textView } from "./answer.js";
+import { hitsView, strongHits, textView } from "./answer.js";
 import { call, events, path, send } from "./api.js";
 import { noDocuments } from "./collections.js";
 import { conversationList, keep, openConversation } from "./conversations.js";
 import { fill, h, icon } from "./dom.js";
-import { gatherEvidence } from "./evidence.js";
+import { gatherEvidence, reviewEvidence } from "./evidence.js";
 import { count } from "./format.js";
-import { findDocuments, scopeButton, scopeFilter } from "./names.js";
+import { watch } from "./live.js";
+import { scopeButton, scopeFilter } from "./names.js";
 import { splitWithReader } from "./reader.js";
 import { go, link, remember } from "./route.js";
+import { lostSources } from "./scope.js";
 import { syncNote } from "./sources.js";
-import { button, dialog, empty, failure, heading, iconButton, notice, select, waiting } from "./widgets.js";
+import { standingOf } from "./standing.js";
+import { drafted, retype } from "./storage.js";
+import { threadView } from "./thread.js";
+import {
+  button,
+  dialog,
+  empty,
+  failure,
+  heading,
+  iconButton,
+  messageOf,
+  notice,
+  select,
+  waiting,
+} from "./widgets.js";
 
 /** So many earlier messages are sent with a question. */
 const HISTORY = 8;
-
-const WITHHELD = "This answer is withheld. A document that it cites is gone, or you may no longer read it.";
-
-/**
- * Withholds the turns that cite a document which the caller cannot read now.
- * @param {string} collection
- * @param {Turn[]} turns
- * @param {AbortSignal} signal
- */
-async function checkTurns(collection, turns, signal) {
-  const answered = turns.filter(({ answer }) => answer);
-  const hitsOf = (/** @type {Turn} */ { found }) => (found ? [...found.passages, ...found.sources] : []);
-  const all = answered.flatMap((turn) => [...turn.citations, ...hitsOf(turn)]);
-  const find = await findDocuments(collection, all, signal);
-  const isLost = (/** @type {Citation} */ citation) => citation.document && !find(citation);
-  for (const turn of answered) {
-    turn.isReadable = !turn.citations.some(isLost);
-    if (hitsOf(turn).some(isLost)) turn.found = undefined;
-  }
-}
+/** The answers in view are checked against their documents so often. */
+const REVIEW_EVERY_MS = 10_000;
 
 /**
  * Follows a growing answer, unless the user has scrolled away from the end of the conversation.
@@ -70,7 +68,7 @@ async function follow(response, reply, open) {
       const read = `${count(passages.length, "passage")} of ${count(documents, "document")}`;
       sources = event.sources;
       fill(growing, waiting(`Reading ${read}`));
-      fill(reply, growing, hitsView(sources, open));
+      fill(reply, growing, hitsView("Found so far", strongHits(sources), open));
     } else if (event.type === "step") {
       fill(growing, waiting(`${event.tool}: ${event.detail}`));
     } else if (event.type === "token") {
@@ -98,78 +96,72 @@ async function follow(response, reply, open) {
 }
 
 /**
+ * Returns the messages that lead up to a turn. An answer whose sources have changed is left out, so that it
+ * is not repeated, but its question still says what the next one is about.
+ * @param {Turn[]} turns
+ * @param {Turn} turn
+ */
+function messagesFor(turns, turn) {
+  const history = turns.slice(0, turns.indexOf(turn)).flatMap((earlier) => {
+    const standing = earlier.answer && standingOf(earlier);
+    if (!standing || standing === "gone") return [];
+    const question = { role: "user", content: earlier.question };
+    return standing === "stands"
+      ? [question, { role: "assistant", content: earlier.answer?.answer }]
+      : question;
+  });
+  return [...history.slice(-HISTORY), { role: "user", content: turn.question }];
+}
+
+/**
+ * Answers a turn of the conversation. Its question is kept first, so nothing that follows can lose it.
  * @param {string} collection
  * @param {Conversation} conversation
- * @param {string} question
+ * @param {Turn} turn
  * @param {(citation: Citation) => void} open
  */
-async function ask(collection, conversation, question, open) {
-  const reply = h("div.reply.stack", { "aria-busy": "true" }, waiting("Searching"));
-  /** @type {Turn} */
-  const turn = { at: Date.now(), question, citations: [], reply };
+async function answerTurn(collection, conversation, turn, open) {
+  const progress = h("div.stack", {}, waiting("Searching"));
   const { effort, model, scope } = conversation.choices;
   conversation.running = new AbortController();
   const { signal } = conversation.running;
-  conversation.turns.push(turn);
+  Object.assign(turn, { isRunning: true, progress });
+  keep(conversation);
   conversation.onChange();
-  reply.parentElement?.scrollIntoView();
+  const article = progress.closest("article");
+  article?.scrollIntoView();
   try {
-    await checkTurns(collection, conversation.turns, signal);
+    const [lost] = await Promise.all([
+      lostSources(collection, scope, signal),
+      reviewEvidence(collection, conversation.turns, signal),
+    ]);
     conversation.onChange();
-    const history = conversation.turns
-      .filter(({ isReadable }) => isReadable)
-      .flatMap((earlier) => [
-        { role: "user", content: earlier.question },
-        { role: "assistant", content: earlier.answer?.answer },
-      ]);
-    const messages = [...history.slice(-HISTORY), { role: "user", content: question }];
+    if (lost) throw new Error(lost);
     const body = {
-      messages,
+      messages: messagesFor(conversation.turns, turn),
       effort,
       filter: scopeFilter(scope),
       stream: true,
       ...(model && effort !== "quick" && { model }),
     };
     const response = await send("POST", path`/v1/collections/${collection}/ask?trace=true`, { body, signal });
-    const { answer, trace, sources, ...cited } = await follow(response, reply, open);
-    turn.citations = await gatherEvidence(collection, cited, signal);
-    Object.assign(turn, { answer, isReadable: true, found: { trace, sources, passages: cited.passages } });
+    const { answer, trace, sources, ...cited } = await follow(response, progress, open);
+    const found = { trace, sources, passages: cited.passages };
+    Object.assign(turn, { answer, citations: gatherEvidence(cited), found });
+    await reviewEvidence(collection, [turn], signal).catch((error) => {
+      for (const citation of turn.citations) citation.problem = messageOf(error);
+    });
     keep(conversation);
   } catch (error) {
-    reply.querySelector(".waiting")?.remove();
-    reply.append(
+    progress.querySelector(".waiting")?.remove();
+    progress.append(
       signal.aborted ? notice("plain", "You stopped this answer. It was not checked.") : failure(error),
     );
   }
-  reply.ariaBusy = null;
+  turn.isRunning = false;
   conversation.running = null;
   conversation.onChange();
-  reply.parentElement?.scrollIntoView({ block: "nearest" });
-}
-
-/**
- * Makes a thread, and a function that draws those of its turns that have changed.
- * @param {Turn[]} turns
- * @param {(citation: Citation) => void} open
- */
-function threadView(turns, open) {
-  const element = h("div.thread", { role: "log", "aria-label": "Conversation" });
-  /** @type {Map<Turn, string>} */
-  const drawn = new Map();
-  function draw() {
-    // A turn of another tab is shown once it has been checked.
-    for (const turn of turns.filter(({ answer, isReadable }) => !answer || isReadable !== undefined)) {
-      const state = `${turn.isReadable} ${Boolean(turn.found)}`;
-      turn.reply ??= h("div.reply.stack");
-      if (!drawn.has(turn))
-        element.append(h("article.turn", {}, h("h2.question", { dir: "auto" }, turn.question), turn.reply));
-      if (turn.answer && drawn.get(turn) !== state) {
-        fill(turn.reply, turn.isReadable ? answerView(turn.answer, turn, open) : notice("warn", WITHHELD));
-      }
-      drawn.set(turn, state);
-    }
-  }
-  return { element, draw };
+  article?.scrollIntoView({ block: "nearest" });
 }
 
 /**
@@ -239,6 +231,7 @@ function composer(conversation, controls, onAsk) {
       if (!conversation.running) form.requestSubmit();
     },
   });
+  drafted(input, "question");
   const submit = h("button.button.primary.square");
   /** @param {SubmitEvent} event */
   function onsubmit(event) {
@@ -247,7 +240,7 @@ function composer(conversation, controls, onAsk) {
       conversation.running.abort();
     } else if (input.value.trim()) {
       onAsk(input.value.trim());
-      input.value = "";
+      retype(input, "");
     }
   }
   const form = h("form.composer", { onsubmit }, input, h("div.row", {}, controls, submit));
@@ -268,29 +261,53 @@ export async function askScreen(view) {
     return h("div.page", {}, heading("Ask"), empty("ask", "This conversation is not here", reason, reset));
   }
   const { id, turns, choices } = conversation;
-  const [note, controls] = await Promise.all([
-    syncNote(view),
-    choosers(view, choices),
-    checkTurns(name, turns, view.signal),
-  ]);
+  const doubt = h("div.stack");
+  async function review() {
+    try {
+      await reviewEvidence(name, turns, view.signal);
+      fill(doubt);
+    } catch (error) {
+      fill(doubt, notice("warn", `It is not known whether these answers still hold. ${messageOf(error)}`));
+    }
+    conversation?.onChange();
+  }
+  const [note, controls] = await Promise.all([syncNote(view), choosers(view, choices), review()]);
   view.signal.throwIfAborted();
   if (documents.length + turns.length === 0 && !note.textContent)
     return h("div.page", {}, heading("Ask"), noDocuments(view));
 
-  /** @param {string} question */
-  const onAsk = (question) => {
+  /** @param {Citation} citation */
+  function open(citation) {
+    split.open(citation);
+    review();
+  }
+  /** @param {Turn} turn */
+  const retry = (turn) => {
     input.focus();
     remember({ chat: id });
-    ask(name, conversation, question, split.open);
+    answerTurn(name, conversation, turn, open);
   };
+  /** @param {string} question */
+  function onAsk(question) {
+    const turn = { at: Math.max(Date.now(), (turns.at(-1)?.at ?? 0) + 1), question, citations: [] };
+    turns.push(turn);
+    retry(turn);
+  }
   const { form, input, submit } = composer(conversation, controls, onAsk);
   const greeting = welcome(name, documents, onAsk);
   const showList = () => dialog({ title: "Conversations", verb: "Close" }, conversationList(view, name));
   const list = h("span.narrow", {}, iconButton("history", "Conversations", showList));
   const content = h("div.page.chat");
   const split = splitWithReader(view, content);
-  const thread = threadView(turns, split.open);
-  fill(content, heading("Ask", list, reset), note, h("div.scroller", {}, greeting, thread.element), form);
+  const thread = threadView(conversation, { open, ask: onAsk, retry });
+  fill(
+    content,
+    heading("Ask", list, reset),
+    note,
+    doubt,
+    h("div.scroller", {}, greeting, thread.element),
+    form,
+  );
   conversation.onChange = () => {
     if (view.signal.aborted) return;
     if (conversation.isDeleted) return go(link({ chat: "new" }));
@@ -301,6 +318,9 @@ export async function askScreen(view) {
     fill(submit, icon(conversation.running ? "stop" : "send"));
   };
   conversation.onChange();
+  watch({ ...view, everyMs: REVIEW_EVERY_MS }, review);
+  // Another tab may have added an answer.
+  addEventListener("storage", ({ key }) => key === conversation.key && review(), { signal: view.signal });
   requestAnimationFrame(() => {
     thread.element.lastElementChild?.scrollIntoView();
     if (view.params.get("chat") === "new") input.focus();

@@ -33,12 +33,11 @@ function forget(key) {
   const conversation = opened.get(key);
   opened.delete(key);
   localStorage.removeItem(key);
-  if (conversation) {
-    conversation.isDeleted = true;
-    conversation.running?.abort();
-    conversation.onChange();
-  }
   changes.dispatchEvent(new Event("change"));
+  if (!conversation) return;
+  conversation.isDeleted = true;
+  conversation.running?.abort();
+  conversation.onChange();
 }
 
 /**

@@ -1,6 +1,7 @@
 // Finds what an answer rests on: the marks in each cited document, and the blocks that they lie in.
 import { cutAtMarks, overlaps, pruned, readBlocks, utf8 } from "./blocks.js";
-import { findDocuments, isSameDocument } from "./names.js";
+import { isSameDocument } from "./names.js";
+import { checkCitations, relocated } from "./standing.js";
 import { messageOf } from "./widgets.js";
 
 /**
@@ -57,27 +58,50 @@ async function readExcerpt(reading) {
 
 /**
  * Returns the sources of an answer. A document that a calculation has read is one, also without a number.
- * @param {string} collection
  * @param {{ citations: Citation[], sentences: Sentence[], passages: Citation[] }} cited
- * @param {AbortSignal} signal
- * @returns {Promise<Citation[]>}
+ * @returns {Citation[]}
  */
-export function gatherEvidence(collection, { citations, sentences, passages }, signal) {
+export function gatherEvidence({ citations, sentences, passages }) {
   const all = citations.filter(({ uncited }) => !uncited);
   for (const { document, tenant } of sentences.flatMap(({ cells = [] }) => cells)) {
     if (!all.some((each) => isSameDocument(each, { document, tenant }))) all.push({ document, tenant });
   }
-  const finding = findDocuments(collection, all, signal);
-  const sources = all.map(async (each) => {
-    const citation = withMarks(each, sentences, passages);
-    try {
-      const [find, excerpt] = await Promise.all([finding, readExcerpt({ collection, citation, signal })]);
-      return { ...citation, hash: find(citation)?.hash, excerpt };
-    } catch (error) {
-      return { ...citation, problem: messageOf(error) };
-    }
-  });
-  return Promise.all(sources);
+  return all.map((each) => ({ ...withMarks(each, sentences, passages), state: "stands" }));
+}
+
+/**
+ * Reads a citation's excerpt from where its passage is now. After a failure the next call tries again.
+ * @param {Reading} reading
+ * @param {CitationState} now
+ */
+async function addExcerpt(reading, now) {
+  const { citation } = reading;
+  const placed = !citation.excerpt && relocated(citation, now);
+  citation.problem = undefined;
+  if (!placed) return;
+  try {
+    const excerpt = await readExcerpt({ ...reading, citation: placed });
+    Object.assign(citation, placed, { excerpt, version: now.version });
+  } catch (error) {
+    if (!reading.signal.aborted) citation.problem = messageOf(error);
+  }
+}
+
+/**
+ * Notes in all that the turns cite and have found whether it still stands, and reads the missing excerpts.
+ * @param {string} collection
+ * @param {Turn[]} turns
+ * @param {AbortSignal} signal
+ */
+export async function reviewEvidence(collection, turns, signal) {
+  const hitsOf = (/** @type {Turn} */ { found }) => (found ? [...found.passages, ...found.sources] : []);
+  const cited = turns.flatMap(({ citations }) => citations).filter(({ document }) => document);
+  const all = [...cited, ...turns.flatMap(hitsOf).filter(({ document }) => document)];
+  const states = await checkCitations(collection, all, signal);
+  for (const [i, citation] of all.entries()) citation.state = states[i].state;
+  // The steps have text of the hits too.
+  for (const turn of turns) if (hitsOf(turn).some(({ state }) => state === "gone")) turn.found = undefined;
+  await Promise.all(cited.map((citation, i) => addExcerpt({ collection, citation, signal }, states[i])));
 }
 
 /**

@@ -38,28 +38,6 @@ export function nameFilter(words) {
   return must && { must };
 }
 
-/**
- * Asks for some documents now, and returns a function that gives each of those that the caller may read.
- * @param {string} collection
- * @param {Citation[]} citations
- * @param {AbortSignal} signal
- */
-export async function findDocuments(collection, citations, signal) {
-  const any = [...new Set(citations.map(({ document }) => document))];
-  const filter = { must: [{ key: "document", match: { any } }] };
-  /** @type {DocumentInfo[]} */
-  const found = [];
-  /** @type {PointId | null | undefined} */
-  let offset;
-  while (any.length > 0 && offset !== null) {
-    const page = await listDocuments({ collection: { name: collection }, signal }, { filter, offset });
-    found.push(...page.documents);
-    offset = page.next_offset;
-  }
-  return (/** @type {Citation} */ { document, tenant }) =>
-    found.find((each) => each.id === document && each.tenant === tenant);
-}
-
 /** @param {() => unknown} onSearch is called when the typing pauses */
 export function nameInput(onSearch) {
   let timer = 0;

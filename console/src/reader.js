@@ -6,7 +6,10 @@ import { fill, h } from "./dom.js";
 import { bytes, count, date, readersOf } from "./format.js";
 import { live } from "./live.js";
 import { closeOnBack } from "./route.js";
+import { citationNow } from "./standing.js";
 import { button, download, failure, iconButton, later, notice, waiting } from "./widgets.js";
+
+/** @typedef {{ info: DocumentInfo, placed?: Citation }} Current A document, and the cited place if it has that. */
 
 /** A large document is shown in parts of so many bytes. */
 const PART_BYTES = 48 << 10;
@@ -115,17 +118,15 @@ function pagesView(reading, pages) {
 
 /**
  * @param {Reading} asked
- * @param {DocumentInfo} info
+ * @param {Current} current
  * @param {HTMLElement} tools the place for the document's buttons
  */
-function documentView(asked, info, tools) {
+function documentView(asked, { info, placed }, tools) {
   const { collection, citation, signal } = asked;
   const { document, tenant } = citation;
-  const { pages, chunks, size, stored, expires_at, file, hash, readers, warnings = [] } = info;
-  const hasChanged = citation.hash !== undefined && citation.hash !== hash;
-  const reading = hasChanged ? { ...asked, citation: { document, tenant } } : asked;
-  if (hasChanged)
-    warnings.push("The document has changed since this passage was found, so nothing is marked.");
+  const { pages, chunks, size, stored, expires_at, file, readers, warnings = [] } = info;
+  const reading = { ...asked, citation: placed ?? { document, tenant } };
+  if (!placed) warnings.push("The document has changed since this passage was found, so nothing is marked.");
   else if (citation.truncated) warnings.push("The calculation took more rows than can be marked.");
   const body = h("div.stack");
   const views = {
@@ -175,27 +176,29 @@ function liveDocument(reading, caller, tools) {
   const { collection, signal } = reading;
   const citation = { ...reading.citation };
   const target = path`/v1/collections/${collection}/documents/show` + tenantQuery(citation);
-  /** @returns {Promise<DocumentInfo | null>} */
-  function load() {
-    return call("POST", target, { body: { document: citation.document, limit: 1 }, signal }).catch(
-      (error) => {
-        if (error instanceof ApiError && error.status === 404) return null;
-        throw error;
-      },
-    );
+  /** @returns {Promise<Current | null>} */
+  async function load() {
+    try {
+      /** @type {DocumentInfo} */
+      const info = await call("POST", target, { body: { document: citation.document, limit: 1 }, signal });
+      // Without a digest, as a browsed point has none, a place holds only in the text in which it was found.
+      if (citation.end !== undefined && !citation.digest) citation.hash ??= info.hash;
+      return { info, placed: await citationNow({ ...reading, citation }, info) };
+    } catch (error) {
+      if (error instanceof ApiError && error.status === 404) return null;
+      throw error;
+    }
   }
-  /** @param {DocumentInfo | null} info */
-  function draw(info) {
-    if (!info) {
+  /** @param {Current | null} current */
+  function draw(current) {
+    if (!current) {
       fill(tools);
       return notice(
         "warn",
         "This document is gone: it was deleted, has expired, or is no longer yours to read.",
       );
     }
-    // A place holds only in the text in which it was found.
-    if (citation.end !== undefined) citation.hash ??= info.hash;
-    return documentView({ ...reading, citation }, info, tools);
+    return documentView(reading, current, tools);
   }
   return live({ caller, signal, load, draw });
 }

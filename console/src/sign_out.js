@@ -27,11 +27,11 @@ function startAnew(atIssuer) {
 export async function signOut() {
   const conversations = countConversations();
   const lost = [
-    conversations > 0 && `the ${count(conversations, "conversation")} in this browser`,
-    hasDrafts() && "what you have typed",
+    conversations > 0 && count(conversations, "conversation"),
+    hasDrafts() && "your drafts",
   ].filter(Boolean);
   const question = { title: "Sign out?", verb: "Sign out", danger: true, action() {} };
-  const text = h("p", {}, `This signs out all tabs, and deletes ${lost.join(" and ")}.`);
+  const text = h("p", {}, `This signs out all tabs, and deletes ${lost.join(" and ")} from this browser.`);
   if (lost.length > 0 && !(await dialog(question, text))) return;
   localStorage.clear();
   startAnew(await leaveTab());

@@ -140,8 +140,11 @@ interface Citation extends Passage {
   relevance?: number;
   uncited?: boolean;
   title?: string;
-  /** evidence.js adds the rest. The marks hold as long as the document has this hash. */
+  digest?: string;
+  version?: number;
+  /** Release 0.6.0 kept the document's hash instead of those two. */
   hash?: string;
+  /** evidence.js adds the rest. */
   marks?: Mark[];
   excerpt?: Block[];
   rows?: number;
@@ -152,6 +155,7 @@ interface Citation extends Passage {
 }
 
 type Standing = "stands" | "changed" | "gone" | "unknown";
+type CitationState = Passage & { state: Standing; version?: number; id?: string };
 
 /** Bytes of a document's plain text. */
 type Span = { begin: number; end: number };
@@ -264,9 +268,10 @@ interface Turn {
   answer?: Answer;
   citations: Citation[];
   /** The rest is not kept. */
-  isReadable?: boolean;
   found?: Found;
-  reply?: HTMLElement;
+  isRunning?: boolean;
+  /** It shows the answer as it comes, and then why it did not. */
+  progress?: HTMLElement;
 }
 
 // --- points ---

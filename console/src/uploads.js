@@ -258,8 +258,9 @@ class Uploads {
       : `Storing file ${number(done + 1)} of ${number(all)}`;
     const hadFocus = document.activeElement === this.#stop;
     fill(this.#title, isRunning ? doing : told);
-    fill(this.#progress, isRunning && meter(done / all));
+    fill(this.#progress, meter(done / all));
     this.element.hidden = !isRunning && !told;
+    this.#progress.hidden = !isRunning;
     this.#stop.hidden = !isRunning;
     this.#resume.hidden = isRunning || this.#unsent.length === 0;
     this.#clear.hidden = isRunning;

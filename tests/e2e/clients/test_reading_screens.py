@@ -152,14 +152,14 @@ def test_a_conversation_is_kept_while_its_documents_may_be_read(server: Shoald, 
     sign_in("ada")
     expect(page.locator(".answer")).to_contain_text("blue drawer")
     page.locator(".source").click()
-    expect(page.locator(".reader")).to_contain_text("has changed since this answer")
+    expect(page.locator(".reader")).to_contain_text("has changed since this passage")
     page.keyboard.press("Escape")
 
     operate(server, "POST", API + "team/documents/readers",
             {"documents": ["office/key.md"], "readers": ["group:office"]})
     ask(page, "Where is the rope kept?")
     assert "drawer" not in str(model.sent(CHAT)[-1])
-    replies = [re.compile("^This answer is withheld[^:]*read it.$"), re.compile("shed")]
+    replies = [re.compile("^This answer is withheld[^:]*read it.Ask again$"), re.compile("shed")]
     expect(page.locator(".reply")).to_have_text(replies)
     page.reload()
     expect(page.locator(".reply")).to_have_text(replies)
