@@ -339,6 +339,14 @@ def test_a_matrix_gives_way_to_a_writer_elsewhere(c: Importer, others: list[int]
     assert not any(point.get("payload") for point in c.points())
 
 
+def test_a_matrix_is_halved_for_strict_mode(c: Importer) -> None:
+    strict = {"enabled": True, "upsert_max_batchsize": 3, "unindexed_filtering_update": False}
+    vectors = {"size": 3, "distance": "Dot"}
+    c.server.ok("PUT", "/collections/c", {"vectors": vectors, "strict_mode_config": strict})
+    assert "8 points added, 0 replaced" in c.run(c.write("a.npy", numpy.array([A] * 8)))
+    assert c.column("vector") == [A] * 8
+
+
 def test_repeated_ids_are_refused_or_counted(c: Importer) -> None:
     path = c.write("x.parquet", {"id": [1, 1, 2], "vector": [A, B, A]})
     assert "several rows have the same id" in c.refuse(path)

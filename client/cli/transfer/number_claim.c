@@ -30,6 +30,18 @@ static enum shoal_err insert_flag(const struct number_claim *c, struct errbuf *w
         NULL, why);
 }
 
+static void remove_flag(const struct number_claim *c, struct json_kv selector)
+{
+    struct errbuf why = { 0 };
+    const enum shoal_err removed = cli_fetch(
+        c->cli, "POST /collections/{collection}/points/delete?wait=true",
+        JSON_KVS(shard_key_of(c), selector), NULL, &why);
+    if (removed != SHOAL_OK) {
+        cli_notef("warning: point %" PRIu64 " may stay without a vector for an hour: %s", c->last,
+                  err_why(&why, removed));
+    }
+}
+
 /* An overlapping block may end behind this one. */
 static bool is_alone(const struct number_claim *c, const struct shoal_block *next)
 {
@@ -70,7 +82,10 @@ enum shoal_err number_claim_take(struct number_claim *c, struct errbuf *why)
     if (is_taken) {
         return SHOAL_OK;
     }
-    number_claim_drop(c);
+    remove_flag(
+        c,
+        KV_OBJECT("filter", KV_ARRAY("must", KV_OBJECT(NULL, KV_ARRAY("has_id", KV(NULL, c->last))),
+                                     CLI_MATCH(TOKEN_MEMBER, "value", c->token))));
     TRY(tried);
     return err_set(why, SHOAL_EEXISTS,
                    "another writer has taken numbers from %" PRIu64 " on; import one matrix at a "
@@ -78,18 +93,8 @@ enum shoal_err number_claim_take(struct number_claim *c, struct errbuf *why)
                    c->first);
 }
 
+/* A deletion by id is safe while the claim holds, and strict mode allows it. */
 void number_claim_drop(const struct number_claim *c)
 {
-    struct errbuf why = { 0 };
-    const enum shoal_err dropped = cli_fetch(
-        c->cli, "POST /collections/{collection}/points/delete?wait=true",
-        JSON_KVS(shard_key_of(c),
-                 KV_OBJECT("filter",
-                           KV_ARRAY("must", KV_OBJECT(NULL, KV_ARRAY("has_id", KV(NULL, c->last))),
-                                    CLI_MATCH(TOKEN_MEMBER, "value", c->token)))),
-        NULL, &why);
-    if (dropped != SHOAL_OK) {
-        cli_notef("warning: point %" PRIu64 " may stay without a vector for an hour: %s", c->last,
-                  err_why(&why, dropped));
-    }
+    remove_flag(c, KV_ARRAY("points", KV(NULL, c->last)));
 }

@@ -25,7 +25,7 @@ struct number_claim {
 
 /* SHOAL_EEXISTS: another writer has numbers there. Other errors are the server's. */
 SHOAL_MUST_CHECK enum shoal_err number_claim_take(struct number_claim *c, struct errbuf *why);
-/* Removes the flag of a block that was not written. If that fails, the flag expires. */
+/* Gives back a claim whose block was not written. If that fails, its flag expires. */
 void number_claim_drop(const struct number_claim *c);
 
 #endif
