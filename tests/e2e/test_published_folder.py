@@ -66,6 +66,7 @@ def test_neither_paths_nor_originals_are_published(tmp_path: pathlib.Path) -> No
             assert b"lovelace" not in everything and b"private remark" not in everything
             assert "file://" in user.piped("search", "./notes", "tide", "--json").raw
         assert report["points"] == 2 and report["sent_objects"] == 1
+        assert user.piped("folders").raw.count("for publishing") == 1
         (tmp_path / "other.txt").write_text("Other words.")
         both = user.shown("publish", "./notes", "../other.txt", "./site", code=1)
         assert "would show your home directory" in both.notes

@@ -161,6 +161,7 @@ static void put_cells(struct cli_table *t, const struct folder_row *row)
     (void)buf_printf(&text, f->len > 1 ? "%s and %zu more" : "%s", f->paths[0], f->len - 1);
     (void)buf_printf(&text, "%s%s%s%s", f->include[0] != '\0' ? ", only " : "", f->include,
                      f->exclude[0] != '\0' ? ", without " : "", f->exclude);
+    (void)buf_append_str(&text, f->is_for_publishing ? ", for publishing" : "");
     if (row->process > 1) {
         (void)buf_printf(&text, ", in process %zu", row->process);
     }
