@@ -233,6 +233,18 @@ def test_a_new_collection_of_the_same_name_is_judged_by_its_text(rig):
     assert docs.states([{**cited[0], "version": version}]) == {"changed"}
 
 
+def test_a_restore_brings_back_only_what_its_backup_has(rig):
+    docs = create(rig)
+    docs.put(BOATS)
+    saved = docs.context()
+    backup = rig.db.snapshot(docs.name)
+    docs.put(BOATS.replace("nine", "ten"))
+    later = docs.context()
+    docs.ok("DELETE", "")
+    rig.db.restore(backup.name, docs.name)
+    assert (docs.states(saved), docs.states(later)) == ({"stands"}, {"changed"})
+
+
 def test_plain_points_and_passages_that_a_client_edits(rig, docs):
     points = rig.db[docs.name]
     size = points.info()["config"]["params"]["vectors"]["size"]

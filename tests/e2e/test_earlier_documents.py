@@ -39,9 +39,17 @@ def check_documents(server, collection, notes):
             assert original.read() == (notes / document).read_bytes()
     total = server.ok("POST", f"{path}/ask", {"question": "What is the total fee of all boats?"})
     assert "560" in total["answer"]
+    check_citations(server, path, total["citations"])
     check_lines_and_stems(server, collection)
     check_reading(server, path)
     check_order(server, path)
+
+
+def check_citations(server, path, calculated):
+    cited = calculated + server.ok("POST", f"{path}/context", {"text": "pontoon"})["passages"]
+    check = server.ok("POST", f"{path}/citations/check", {"citations": cited})
+    assert [(c["state"], c["version"]) for c in check["citations"]] == [
+        ("stands", c["version"]) for c in cited]
 
 
 def check_order(server, path):

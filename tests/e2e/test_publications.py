@@ -119,6 +119,20 @@ def test_a_publication_answers_as_its_collection_does(site: Site, place: str) ->
     assert {"name": place} in site.read("GET", "/collections")["collections"]
 
 
+def test_citations_are_checked_against_a_publication(site: Site) -> None:
+    path = "/v1/collections/cited"
+    site.writer.ok("PUT", path, {"embedder": "none"})
+    site.writer.ok("PUT", f"{path}/documents/a", {"text": "# Bus\n\nNone.\n\n# Ferry\n\nAt nine.",
+                                                  "type": "text/markdown"})
+    site.publish("cited")
+    site.attach("cited")
+    (cited,) = site.read("POST", f"{path}/context", {"text": "nine", "limit": 1})["passages"]
+    body = {"citations": [cited, {**cited, "digest": "1"}]}
+    assert [(c["state"], c["version"])
+            for c in site.read("POST", f"{path}/citations/check", body)["citations"]] == [
+        ("stands", cited["version"]), ("changed", cited["version"])]
+
+
 def test_a_second_publish_sends_the_change_and_a_running_reader_sees_it(site: Site) -> None:
     site.fill("grows", 400, shard_number=4)
     first = site.publish("grows")
