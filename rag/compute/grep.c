@@ -1,11 +1,13 @@
 #include "rag/compute/grep.h"
 
 #include "base/scan.h"
+#include "base/scope.h"
 #include "base/utf8.h"
 #include "rag/compute/regex_face.h"
 #include "rag/ingest/documents_lines.h"
 #include "rag/ingest/documents_named.h"
 #include "rag/retrieve/spans.h"
+#include "rag/tables/table_list.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -34,6 +36,8 @@ struct grep {
     struct regex_face *regex;
     size_t regex_size;
     struct grep_cursor at;
+    const struct shard_record *head;               /* of the document that is searched */
+    uint64_t content;                              /* its table_list_content(); 0: not known yet */
     uint32_t lines_read;                           /* of the part */
     struct document_line passed[GREP_CONTEXT_MAX]; /* a ring of the lines since the last kept one */
     uint32_t passed_len;
@@ -108,6 +112,20 @@ static enum shoal_err keep_matches(const struct grep *g, struct slice line, stru
     return SHOAL_OK;
 }
 
+/* The chunk's digest does not cover a line with markup, or one that goes on in the next chunk. A
+ * citation of it depends on the whole document. */
+static enum shoal_err depend_on_document(struct grep *g, struct passage *p)
+{
+    if (g->content == 0) {
+        SCOPED(arena_release) struct arena scratch = arena_make(g->ctx->arena->max);
+        struct documents_head head = { .parts = 1 };
+        TRY(documents_head_read(g->head->payload, &scratch, &head));
+        g->content = table_list_content(&head);
+    }
+    p->digest.tables = (struct table_basis){ .reach = REACH_DOCUMENT, .content = g->content };
+    return SHOAL_OK;
+}
+
 static enum shoal_err keep_line(struct grep *g, const struct document_line *line, size_t match)
 {
     struct arena *arena = g->ctx->arena;
@@ -141,6 +159,9 @@ static enum shoal_err keep_line(struct grep *g, const struct document_line *line
                                               utf8_cut(line->text, BEGINNING_BYTES));
     const bool is_within = memmem(out->in.text.data, out->in.text.len, shown.data, shown.len) !=
                            NULL;
+    if (!is_within && depend_on_document(g, &out->in) != SHOAL_OK) {
+        return SHOAL_ENOMEM;
+    }
     return spans_narrow(&out->in, is_within ? &out->text : &beginning, 1, arena);
 }
 
@@ -209,6 +230,8 @@ static enum shoal_err search_document(struct grep *g, const struct shard_record 
     if (point_id_compare(&first->id, &g->at.document) != 0) {
         g->at = (struct grep_cursor){ .document = first->id };
     }
+    g->head = first;
+    g->content = 0;
     g->is_skipped = false;
     g->context_left = 0;
     g->out->documents++;

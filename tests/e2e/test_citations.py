@@ -311,6 +311,14 @@ def test_the_query_of_a_model_depends_on_all_tables_that_it_has_read(rig, docs):
     assert docs.states(one) == {"changed"}
 
 
+def test_a_cited_line_changes_with_its_markup(docs):
+    docs.ok("PUT", "/files/a.md", b"See [the plan](https://example.org/tide_table).\n")
+    cited = docs.ask("Which files mention tide_table?")["citations"]
+    assert docs.states(cited) == {"stands"}
+    docs.ok("PUT", "/files/a.md", b"See [the plan](https://example.org/other).\n")
+    assert docs.states(cited) == {"changed"}
+
+
 def test_pages_of_a_hit_and_of_a_citation_that_has_moved(rig):
     docs = create(rig, chunk_words=150)
     pages = (["Guests arrive by the north gate and leave their bags in the long hall, where",
