@@ -88,6 +88,7 @@ static bool changes_something(const struct operation *r)
                                       "/browse",
                                       "/sql",
                                       "/ask",
+                                      "/citations/check",
                                       "/documents/check",
                                       "/documents/select",
                                       "/documents/list",
