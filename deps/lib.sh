@@ -109,13 +109,14 @@ compiler_version() {
 # with_lock <name> <command>...: one run at a time per cache entry; the second waits, and then
 # finds the entry complete. Steps of one plan wait for each other silently.
 with_lock() {
-    local name=$1 is_first=true
+    local name=$1 asking=()
     shift
     mkdir -p "$SHOAL_CACHE/locks"
-    [ -z "${SHOAL_PLAN:-}" ] || mkdir "$SHOAL_PLAN/.lock-$name" 2>/dev/null || is_first=false
+    [ ! -d "${SHOAL_PLAN:-}" ] || touch "$SHOAL_PLAN/.lock-$name.$BASHPID"
     (
         if ! flock -n 9; then
-            ! $is_first || say "$name: another run is building it, waiting"
+            [ ! -d "${SHOAL_PLAN:-}" ] || asking=("$SHOAL_PLAN/.lock-$name".*)
+            [ ${#asking[@]} -gt 1 ] || say "$name: another run is building it, waiting"
             flock 9
         fi
         "$@"

@@ -95,6 +95,16 @@ def test_a_step_leaves_the_line_when_it_ends(tree, command, told):
     assert (lines[0], lines[-1]) == ("LMDB 10%", "") and f"LMDB: {told}" in shown
 
 
+@pytest.mark.parametrize(("holder", "is_told"), [("", False), ("SHOAL_PLAN=", True)])
+def test_only_a_wait_for_another_run_is_told(tree, holder, is_told):
+    """The stand-in finds the lock taken, and then gets it."""
+    stand_in(tree / "bin/flock", '[ "$1" != -n ]')
+    shown = on_terminal(tree, f"""plan lmdb
+        ({holder} with_lock venv true 2>/dev/null)
+        with_lock venv true""")
+    assert ("another run is building it" in shown) == is_told
+
+
 def test_ctrl_c_ends_the_compilers(tree):
     """The step holds a pipe open, which ends only with the step."""
     script = "exec 3>&1; run_logged Shoal logs/shoal.log sh -c 'echo begun >&3; exec cat <&4' 4<&0"
