@@ -452,23 +452,29 @@ static enum shoal_err restore_copies_in_turn(struct run *r, struct restore_sourc
 
 /* --- all of it -------------------------------------------------------------------------------- */
 
-/* What slept goes back to sleep at once, so that the disks need no room for all of it. */
-static void put_back_to_sleep(const struct run *r, struct restore_item *item,
-                              struct name_list *awake)
+/* What slept goes back to sleep at once, so that the disks need no room for all of it. Returns
+ * false if the item should sleep and does not. */
+static bool put_back_to_sleep(const struct run *r, struct restore_item *item)
 {
     const struct slice name = slice_from_str(item->name);
     const bool slept = item->copy != NULL ? item->copy->state != COPY_WOKEN
                                           : item->saved->object != 0;
+    struct errbuf why = { 0 };
     if (item->outcome != RESTORED_AWAKE || !slept || !r->config->takes_sleepers ||
         r->plan->request->collection.len > 0) {
-        return;
+        return true;
     }
-    if (snapshots_await_replicas(r->config->snapshots, &name, 1, r->deadline_ns) == 0 &&
-        backups_put_to_sleep(r->plan->backups, name, r->deadline_ns, NULL) == SHOAL_OK) {
-        item->outcome = RESTORED_ASLEEP;
-    } else {
-        name_list_add(awake, item->name);
+    if (snapshots_await_replicas(r->config->snapshots, &name, 1, r->deadline_ns) != 0) {
+        return false;
     }
+    const enum shoal_err rc = backups_put_to_sleep(r->plan->backups, name, r->deadline_ns, &why);
+    if (rc != SHOAL_OK) {
+        log_info("a restored collection is still awake", LOG_STR("collection", item->name),
+                 LOG_ERR(rc, &why));
+        return false;
+    }
+    item->outcome = RESTORED_ASLEEP;
+    return true;
 }
 
 static void add_with_time(struct name_list *list, const char *name, uint64_t ms)
@@ -610,7 +616,13 @@ enum shoal_err restore_plan_run(struct restore_plan *plan, struct errbuf *why)
         struct errbuf cause = { 0 };
         rc = item->copy != NULL ? SHOAL_OK : from_backup(&r, item, &cause);
         rc = rc == SHOAL_OK ? rc : note_failure(&r, item, rc, &cause);
-        put_back_to_sleep(&r, item, &awake);
+        (void)put_back_to_sleep(&r, item);
+    }
+    /* A store refuses new sleepers while it lacks the others, which are restored by now. */
+    for (size_t i = 0; i < plan->items_len; i++) {
+        if (!put_back_to_sleep(&r, &plan->items[i])) {
+            name_list_add(&awake, plan->items[i].name);
+        }
     }
     report_items(&r);
     backup_report_names(plan->report, "these slept, and could not be put to sleep again", &awake);

@@ -207,6 +207,7 @@ def test_lost_and_damaged_objects_are_named_and_a_backup_mends_them(tmp_path):
         server.ok("DELETE", f"/v1/snapshots/{first['name']}")
         server.ok("POST", "/v1/snapshots")  # It reads all objects that the removal has left.
         assert sleeping(server) == {"damaged": 5, "lost": 5}
+        server.end()  # Its scrub would repair what is only half damaged.
         sound = damaged.read_bytes()
         damaged.write_bytes(b"other bytes")
         twin, = store.glob(f"parts/*/{damaged.suffix[1:]}")  # It would repair the snapshot.
@@ -219,6 +220,7 @@ def test_lost_and_damaged_objects_are_named_and_a_backup_mends_them(tmp_path):
                     twins[root] = root.read_bytes()
                     root.unlink()
                 path.unlink()
+        server.start()
         for name, text in (("damaged", "is damaged"), ("lost", "has lost")):
             status, answer = server.call("POST", f"/collections/{name}/points/scroll",
                                          {"with_vector": True})
@@ -236,6 +238,19 @@ def test_lost_and_damaged_objects_are_named_and_a_backup_mends_them(tmp_path):
         server.ok("POST", "/v1/snapshots/latest/restore")
         assert sleeping(server) == {"damaged": 5, "lost": 5}
         assert (count(server, "damaged"), count(server, "lost")) == (5, 5)
+
+
+def test_all_go_back_to_sleep_when_a_backup_replaces_lost_sleepers(tmp_path):
+    store = tmp_path / "store"
+    with Shoald(tmp_path / "a", args=["--backup-to", store]) as server:
+        for name in "abc":
+            asleep(server, name)
+        server.ok("POST", "/v1/snapshots")
+        server.end()
+        for path in store.glob("sleeping/*"):
+            path.unlink()
+        server.start().ok("POST", "/v1/snapshots/latest/restore")
+        assert sleeping(server) == {"a": 5, "b": 5, "c": 5}
 
 
 def test_it_does_not_sleep_outside_its_zones(tmp_path):
