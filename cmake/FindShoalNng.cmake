@@ -5,7 +5,8 @@ include(ShoalFindLibrary)
 shoal_find_library(ShoalNng TARGET Shoal::nng HEADER nng/nng.h LIBRARIES nng
     HINTS "${SHOAL_NATIVE_DIR}")
 if(ShoalNng_FOUND)
-    if(NOT DEFINED ShoalNng_TLS_LIBRARIES)
+    if(NOT DEFINED ShoalNng_TLS_LIBRARIES AND
+            NOT SHOAL_NATIVE_DIR STREQUAL SHOAL_NATIVE_QUICK_DIR)
         set(ShoalNng_TLS_LIBRARIES "${SHOAL_NATIVE_DIR}/lib/libmbedtls.a")
     endif()
     set_target_properties(Shoal::nng PROPERTIES

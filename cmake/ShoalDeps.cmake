@@ -16,13 +16,17 @@ execute_process(
     COMMAND "${PROJECT_SOURCE_DIR}/deps/install.sh" paths
     OUTPUT_VARIABLE _paths OUTPUT_STRIP_TRAILING_WHITESPACE
     COMMAND_ERROR_IS_FATAL ANY)
-foreach(name native lmdb llama llama_source llama_vocab llama_extras pdfium qdrant models cache)
+foreach(name native native_quick lmdb llama llama_source llama_vocab llama_extras pdfium qdrant
+        models cache)
     string(REGEX MATCH "(^|\n)${name}=([^\n]*)" _ "${_paths}")
     string(TOUPPER ${name} upper)
     set(SHOAL_${upper}_DIR "${CMAKE_MATCH_2}")
 endforeach()
 if(SHOAL_QUICK)
     set(SHOAL_LLAMA_DIR "${SHOAL_LLAMA_VOCAB_DIR}")
+    if(NOT EXISTS "${SHOAL_NATIVE_DIR}")
+        set(SHOAL_NATIVE_DIR "${SHOAL_NATIVE_QUICK_DIR}")
+    endif()
 endif()
 
 # The libraries are conda-forge's, if deps/tools.sh has installed them.
@@ -33,7 +37,7 @@ endif()
 
 # A build directory outlives a change of versions: what was found in an older cache directory is
 # forgotten, and a changed pin configures anew.
-foreach(variable ShoalFaiss_INCLUDE_DIR ShoalFaiss_LIBRARY ShoalFaiss_C_LIBRARY ShoalNng_INCLUDE_DIR
+foreach(variable ShoalFaiss_INCLUDE_DIR ShoalFaiss_LIBRARY ShoalNng_INCLUDE_DIR
         ShoalNng_LIBRARY ShoalLlama_INCLUDE_DIR ShoalLlama_LIBRARY)
     if("${${variable}}" MATCHES "/(native|llama|pdfium)[a-z_]*-[0-9a-f]+/"
             AND NOT "${${variable}}" MATCHES

@@ -17,7 +17,7 @@ mapfile -t NAMES < <(grep -ohP 'extern "C" fn \K\w+(?=\()' "$DEPS_DIR/$CRATE"/sr
 
 build_face() {
     [ ! -d "$FINAL" ] || return 0
-    run_logged "$CRATE face" "$SHOAL_CACHE/logs/$CRATE.log" compile_face
+    run_logged "$CRATE (Rust)" "$SHOAL_CACHE/logs/$CRATE.log" compile_face
 }
 
 compile_face() {

@@ -21,6 +21,7 @@ DOWNLOADS='pdfium|qdrant'
 missing() {
     local step steps=("face raft" native)
     if [ "$SHOAL_QUICK" = ON ]; then
+        [ -d "$("$DEPS_DIR/native.sh" path 2>/dev/null)" ] || steps[1]="native quick"
         steps+=("llama vocab")
     else
         steps+=("llama core" "llama extras")
@@ -67,6 +68,7 @@ case ${1:-all} in
 missing) missing ;;
 paths)
     echo "native=$("$DEPS_DIR/native.sh" path)"
+    echo "native_quick=$("$DEPS_DIR/native.sh" quick path)"
     echo "lmdb=$("$DEPS_DIR/lmdb.sh" path)"
     echo "llama=$("$DEPS_DIR/llama.sh" core path)"
     echo "llama_source=$("$DEPS_DIR/llama.sh" source path)"

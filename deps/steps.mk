@@ -3,11 +3,13 @@
 llama := llama_source llama_vocab llama_core llama_extras
 libraries := native lmdb pdfium qdrant
 faces := raft parquet encoding compound mime regex
-.PHONY: $(llama) $(libraries) $(faces)
+.PHONY: native_quick $(llama) $(libraries) $(faces)
 $(llama):
 	+@deps/llama.sh $(@:llama_%=%) build
 $(libraries):
 	+@deps/$@.sh build
+native_quick:
+	+@deps/native.sh quick build
 $(faces):
 	+@deps/face.sh $@ build
 

@@ -6,6 +6,7 @@ project(shoal_native LANGUAGES C CXX)
 set(FAISS_SOURCE "" CACHE PATH "The root of FAISS's source tree")
 set(MBEDTLS_SOURCE "" CACHE PATH "The root of Mbed TLS's")
 set(NNG_SOURCE "" CACHE PATH "The root of NNG's")
+option(QUICK "Unoptimised and without TLS, in a quarter of the time" OFF)
 set(CMAKE_POSITION_INDEPENDENT_CODE ON)
 set(CMAKE_C_FLAGS_RELEASE "-O2 -DNDEBUG")
 set(CMAKE_CXX_FLAGS_RELEASE "-O2 -DNDEBUG")
@@ -23,28 +24,22 @@ set(metrics IndexFlatCodes.cpp utils/extra_distances.cpp) # templates for those 
 foreach(part hot cold metrics)
     list(TRANSFORM ${part} PREPEND "${FAISS_SOURCE}/faiss/")
 endforeach()
-set_source_files_properties(${hot} PROPERTIES COMPILE_OPTIONS -O3 SKIP_UNITY_BUILD_INCLUSION ON)
 set_source_files_properties(${metrics}
     PROPERTIES COMPILE_OPTIONS -O0 SKIP_UNITY_BUILD_INCLUSION ON)
+if(NOT QUICK)
+    set_source_files_properties(${hot} PROPERTIES COMPILE_OPTIONS -O3 SKIP_UNITY_BUILD_INCLUSION ON)
+endif()
 add_library(faiss STATIC ${hot} ${cold} ${metrics} no_fused.cpp)
 set_target_properties(faiss PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 0)
 target_compile_features(faiss PRIVATE cxx_std_17)
 target_compile_definitions(faiss PRIVATE FINTEGER=int)
-target_compile_options(faiss PRIVATE -O1 -fopenmp -w)
+target_compile_options(faiss PRIVATE $<IF:$<BOOL:${QUICK}>,-O0,-O1> -fopenmp -w)
 target_include_directories(faiss PRIVATE "${FAISS_SOURCE}")
-
-set(c_api Clustering_c.cpp IndexFlat_c.cpp Index_c.cpp error_impl.cpp)
-list(TRANSFORM c_api PREPEND "${FAISS_SOURCE}/c_api/")
-add_library(faiss_c STATIC ${c_api})
-target_compile_features(faiss_c PRIVATE cxx_std_17)
-target_compile_options(faiss_c PRIVATE -O1 -w)
-set_target_properties(faiss_c PROPERTIES UNITY_BUILD ON)
-target_include_directories(faiss_c PRIVATE "${FAISS_SOURCE}")
 
 # --- Mbed TLS ---------------------------------------------------------------------------------
 
 file(GLOB mbedtls "${MBEDTLS_SOURCE}/library/*.c")
-add_library(mbedtls STATIC ${mbedtls})
+add_library(mbedtls STATIC EXCLUDE_FROM_ALL ${mbedtls})
 target_compile_options(mbedtls PRIVATE -O1 -w)
 set(ciphers ${mbedtls}) # and what a handshake computes
 list(FILTER ciphers INCLUDE REGEX "/(aes|aesni|aesce|gcm|chacha20|poly1305|sha[0-9]+|bignum.*|ecp.*)\\.c$")
@@ -61,7 +56,9 @@ target_include_directories(mbedtls
 # Its streams over TCP, TLS and IPC, without the protocols above them.
 
 set(BUILD_SHARED_LIBS OFF)
-set(NNG_ENABLE_TLS ON)
+if(NOT QUICK)
+    set(NNG_ENABLE_TLS ON)
+endif()
 foreach(part TESTS TOOLS ENABLE_COMPAT ENABLE_HTTP ENABLE_STATS TRANSPORT_WS TRANSPORT_WSS
         TRANSPORT_FDC PROTO_BUS0 PROTO_PAIR0 PROTO_PAIR1 PROTO_PUSH0 PROTO_PULL0 PROTO_PUB0
         PROTO_SUB0 PROTO_REQ0 PROTO_REP0 PROTO_RESPONDENT0 PROTO_SURVEYOR0)
@@ -78,15 +75,15 @@ foreach(missing ARC4RANDOM PTHREAD_SET_NAME_NP LIBNSL LIBSOCKET LIBATOMIC KQUEUE
     set(NNG_HAVE_${missing} "" CACHE INTERNAL "")
 endforeach()
 add_subdirectory("${NNG_SOURCE}" nng EXCLUDE_FROM_ALL)
-target_compile_options(nng PRIVATE -O2 -w)
-install(TARGETS mbedtls EXPORT nng-target ARCHIVE DESTINATION lib) # NNG's export set names it
+target_compile_options(nng PRIVATE $<IF:$<BOOL:${QUICK}>,-O0,-O2> -w)
+if(NOT QUICK)
+    install(TARGETS mbedtls EXPORT nng-target ARCHIVE DESTINATION lib) # NNG's export set names it
+endif()
 
 # --- what others see --------------------------------------------------------------------------
 
-add_custom_target(native ALL DEPENDS faiss faiss_c mbedtls nng)
-install(FILES $<TARGET_FILE:faiss> $<TARGET_FILE:faiss_c> $<TARGET_FILE:nng> DESTINATION lib)
+add_custom_target(native ALL DEPENDS faiss nng) # NNG needs Mbed TLS if it has TLS.
+install(FILES $<TARGET_FILE:faiss> $<TARGET_FILE:nng> DESTINATION lib)
 install(DIRECTORY "${FAISS_SOURCE}/faiss" DESTINATION include FILES_MATCHING PATTERN "*.h"
     PATTERN python EXCLUDE PATTERN gpu EXCLUDE)
-install(DIRECTORY "${FAISS_SOURCE}/c_api/" DESTINATION include/faiss/c_api
-    FILES_MATCHING PATTERN "*.h" PATTERN "*_impl.h" EXCLUDE PATTERN gpu EXCLUDE)
 install(DIRECTORY "${NNG_SOURCE}/include/nng" DESTINATION include)
