@@ -15,8 +15,6 @@ const TELL_EVERY_MS = 3000;
 const TIMEOUT_S = 3600;
 /** So many files that were stored without a remark keep their rows. The list of documents has them all. */
 const PLAIN_ROWS_MAX = 20;
-/** A larger file is not looked at to see whether it is blank. */
-const BLANK_BYTES_MAX = 64 << 10;
 
 /**
  * @param {HTMLElement} row
@@ -153,9 +151,6 @@ class Uploads {
     const stored = await storedAs(this.#collection, id);
     signal.throwIfAborted();
     if (!stored) return id;
-    // The server refuses a file without text, but takes the name of an empty note as its text.
-    if (file.size <= BLANK_BYTES_MAX && !(await file.text()).trim())
-      throw new Error("", { cause: "no_text" });
     if (!this.#decision.isForAll) this.#decision = await askAbout(stored, this.#queue.length > 0);
     const { choice } = this.#decision;
     for (let n = 2; choice === "Keep both"; n++) {

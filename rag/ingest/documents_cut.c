@@ -290,8 +290,20 @@ static struct slice find_title(const struct document_in *d)
     return d->heading.len > 0 ? d->heading : SLICE_LIT("");
 }
 
+bool documents_is_blank_file(struct slice bytes)
+{
+    /* White space and the mark of byte order, in UTF-8 and UTF-16. The zero at the end counts. */
+    static const char blank[] = " \t\r\n\xEF\xBB\xBF\xFE\xFF";
+    for (size_t i = 0; i < bytes.len; i++) {
+        if (memchr(blank, bytes.data[i], sizeof(blank)) == NULL) {
+            return false;
+        }
+    }
+    return true;
+}
+
 /* The warnings may tell why, as for a scan without OCR. */
-static enum shoal_err refuse_blank(const struct document_in *d, struct errbuf *why)
+enum shoal_err documents_refuse_blank(const struct document_in *d, struct errbuf *why)
 {
     (void)err_set(why, SHOAL_EVALIDATION,
                   "it has no text, so nothing is changed; delete the document, or give "
@@ -305,6 +317,7 @@ enum shoal_err documents_cut(const struct documents_cutter *c, struct document_i
                              struct errbuf *why)
 {
     struct arena *arena = c->ctx->arena;
+    d->is_blank_file |= d->data.data != NULL && documents_is_blank_file(d->data);
     TRY(copy_or_cut(c, d, why));
     if (d->title.len == 0 && d->part == 0 && !d->keeps_title) {
         d->title = find_title(d);
@@ -313,7 +326,7 @@ enum shoal_err documents_cut(const struct documents_cutter *c, struct document_i
     if (d->chunks_len == 0 && !d->is_original_only && !documents_is_one_of_parts(d)) {
         /* The record needs a head. A chunk without text gets no vector, and is no passage. */
         const struct text_chunk empty = { .heading = SLICE_LIT(""), .text = SLICE_LIT("") };
-        TRY(d->may_be_empty ? append(d, &empty, 1, arena) : refuse_blank(d, why));
+        TRY(d->may_be_empty ? append(d, &empty, 1, arena) : documents_refuse_blank(d, why));
     }
     d->points = arena_array(arena, d->chunks_len, sizeof(*d->points));
     if (d->points == NULL ||

@@ -39,6 +39,12 @@ SHOAL_MUST_CHECK enum shoal_err documents_cut_begin(struct documents_cutter *out
 SHOAL_MUST_CHECK enum shoal_err documents_cut(const struct documents_cutter *c,
                                               struct document_in *d, struct errbuf *why);
 
+/* Such a file may still have a chunk, since an empty note has its name as its text. */
+bool documents_is_blank_file(struct slice bytes);
+/* Returns SHOAL_EVALIDATION with the cause `no_text`. */
+SHOAL_MUST_CHECK enum shoal_err documents_refuse_blank(const struct document_in *d,
+                                                       struct errbuf *why);
+
 /* Lets the requests to `to` use the parser worker of those to `from`, as parser_pool_pass_on()
  * does. SHOAL_ENOMEM. */
 SHOAL_MUST_CHECK enum shoal_err documents_cut_pass_on(struct parser_pool *parsers,

@@ -3,6 +3,7 @@
 #include "base/hash.h"
 #include "query/readers.h"
 #include "rag/backlog.h"
+#include "rag/ingest/documents_cut.h"
 #include "rag/ingest/documents_scan.h"
 #include "shard/filter/filter_term.h"
 
@@ -57,6 +58,10 @@ enum shoal_err documents_facts_next(const struct documents_writer *w, const stru
     if (d->is_update && !head->is_there) {
         return err_set(why, SHOAL_ENOTFOUND, "no document `%.*s` is stored", (int)d->id.len,
                        d->id.data);
+    }
+    if (head->is_there && !d->may_be_empty && d->is_blank_file &&
+        !slice_equal(head->hash, d->hash)) {
+        return documents_refuse_blank(d, why);
     }
     *out = documents_facts_of(head);
     out->expires_at = d->keeps_metadata ? out->expires_at : 0;

@@ -20,7 +20,8 @@ struct document_facts documents_facts_of(const struct documents_head *head);
 /* Sets those that `d` names, but for the metadata. */
 void documents_facts_take(const struct document_in *d, struct document_facts *f);
 /* Gives the facts of the version `d` in the place of that with this head. SHOAL_ECONFLICT:
- * `if_version`. SHOAL_ENOTFOUND: there is nothing to update. SHOAL_ENOMEM, SHOAL_ETOOBIG. */
+ * `if_version`. SHOAL_ENOTFOUND: there is nothing to update. SHOAL_EVALIDATION: a blank file would
+ * replace a text. SHOAL_ENOMEM, SHOAL_ETOOBIG. */
 SHOAL_MUST_CHECK enum shoal_err documents_facts_next(const struct documents_writer *w,
                                                      const struct document_in *d,
                                                      const struct documents_head *head,

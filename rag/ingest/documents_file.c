@@ -57,6 +57,7 @@ static enum shoal_err put_part(struct file_upload *u, const struct extract_part 
                              .text = part->text.len > 0 ? part->text : SLICE_LIT(""),
                              .file = part->is_last ? u->bytes : SLICE_LIT(""),
                              .size = u->bytes.len,
+                             .is_blank_file = documents_is_blank_file(u->bytes),
                              .line = part->line,
                              .has_missed_converter = u->has_missed_converter,
                              .is_part = part->number > 0 || !part->is_last,

@@ -71,6 +71,7 @@ struct document_in {
     bool file_follows;     /* Its sender will add the original later. */
     bool reuses_ocr;       /* It gets the text of a stored scan with the same hash. */
     bool drops_original;   /* `data` is not kept. */
+    bool is_blank_file;    /* Its text is only its name. With `data` the server sets it. */
     const struct converter *converter; /* A copy must be by this one; NULL: it is a scan. */
     bool has_missed_converter;         /* With `data` the server sets it. */
     bool is_retry;                     /* `data` is converted or refused (pending_conversion.h). */

@@ -1,6 +1,7 @@
 """A document is a record: it has one version at a time, whatever is interrupted. The embedder is a
 mock."""
 
+import base64
 import re
 import threading
 import uuid
@@ -250,6 +251,22 @@ def test_a_blank_text_is_refused(server, blank):
     assert (status, error["cause"]) == (422, "no_text") and docs.words() == {"mole"}
     assert docs.put(**blank, allow_empty=True)["chunks"] == 0
     assert docs.words() == set() and docs.info()["readers"] == ["group:hr"]
+
+
+@pytest.mark.parametrize("blank", [b"", b" \r\n", b"\xef\xbb\xbf", "\n".encode("utf-16")])
+def test_an_empty_note_is_found_by_its_name_but_replaces_no_text(server, blank):
+    docs = Records(server)
+    docs.ok("PUT", "/files/Call%20Ada.md", blank)
+    docs.ok("PUT", "/files/Call%20Ada.md", blank)
+    assert "Call Ada" in docs.ok("POST", "/read", {"document": "Call Ada.md"})["text"]
+    docs.ok("PUT", "/files/key.md", b"It is in the drawer.")
+    status, answer = docs.call("PUT", "/files/key.md", blank)
+    assert (status, answer["status"]["cause"]) == (422, "no_text")
+    data = base64.b64encode(blank).decode()
+    assert docs.refusal("key.md", data=data)[1]["cause"] == "no_text"
+    assert "drawer" in docs.ok("POST", "/read", {"document": "key.md"})["text"]
+    docs.put("key.md", data=data, allow_empty=True)
+    assert "drawer" not in docs.ok("POST", "/read", {"document": "key.md"})["text"]
 
 
 # --- versions ---------------------------------------------------------------------------------

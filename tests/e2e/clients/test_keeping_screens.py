@@ -175,7 +175,7 @@ def test_an_empty_file_replaces_nothing(server: Shoald, visit: Visit,
     for name, content in {"key.md": "", "page.html": "<p></p>"}.items():
         (tmp_path / name).write_text(content)
         choose(page, "Choose files", tmp_path / name)
-    confirm(page, "Replace")
+        confirm(page, "Replace")
     expect(page.locator(".uploads h2")).to_have_text("2 left out")
     expect(page.locator(".uploads li")).to_contain_text(["nothing is stored or replaced"] * 2)
     assert "Words" in str(operate(server, "POST", API + "blanks/read", {"document": "page.html"}))
