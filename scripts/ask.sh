@@ -37,6 +37,8 @@ needs_writer=false
 if [ "${SHOAL_QUICK:-OFF}" = ON ]; then
     ask --effort quick
     [[ $(ask --effort quick --json) == *'"verdict":"verified"'* ]] || needs_writer=true
+    # Embedding the whole manual would take the cores from the rest of the build.
+    [ -n "${1:-}" ] || "$root/build/bin/shoal" folders stop >/dev/null
 else
     ask
 fi
