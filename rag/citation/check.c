@@ -2,6 +2,8 @@
 
 #include "base/array.h"
 #include "base/scan.h"
+#include "query/own.h"
+#include "query/own_id.h"
 #include "rag/citation/place.h"
 #include "rag/retrieve/passage_metadata.h"
 #include "rag/tables/table_basis.h"
@@ -46,22 +48,94 @@ static size_t chunks_of(const struct checked_citation *c)
     return c->sent->digest.before + 1 + c->sent->digest.after;
 }
 
+/* --- chunks ----------------------------------------------------------------------------------- */
+
+static int compare_records(const void *a, const void *b)
+{
+    return point_id_compare(&((const struct shard_record *)a)->id,
+                            &((const struct shard_record *)b)->id);
+}
+
+/* Fetches the points, and sorts them for find_chunk(). */
+static enum shoal_err fetch_chunks(const struct citation_check *k, const struct point_id *ids,
+                                   size_t len, struct query_records *out)
+{
+    const struct shard_fetch what = { .with_payload = true };
+    *out = (struct query_records){ .len = 0 };
+    TRY(len > 0 ? query_fetch(k->collection, k->ctx, ids, len, &what, out, k->why) : SHOAL_OK);
+    if (out->len > 0) {
+        qsort(out->records, out->len, sizeof(*out->records), compare_records);
+    }
+    return SHOAL_OK;
+}
+
+static const struct shard_record *find_chunk(const struct query_records *found, struct point_id id)
+{
+    const struct shard_record key = { .id = id };
+    return found->len > 0 ? bsearch(&key, found->records, found->len, sizeof(key), compare_records)
+                          : NULL;
+}
+
+static enum shoal_err read_chunk(const struct citation_check *k, const struct shard_record *r,
+                                 struct passage *out, bool *has_text)
+{
+    const struct query_hit point = { .id = r->id, .payload = r->payload };
+    return passage_read(k->collection, &point, k->ctx->arena, out, has_text);
+}
+
+/* Only a caller who sees all points has documents of several owners under one id. */
+static bool sees_all_owners(const struct citation_check *k)
+{
+    return collection_owner(k->collection).len == 0;
+}
+
 /* --- documents -------------------------------------------------------------------------------- */
 
-static struct cited_document *add_document(struct citation_check *k, const struct sent_citation *s)
+static struct cited_document *add_document(struct citation_check *k, struct slice id,
+                                           struct slice tenant)
 {
     struct cited_document *d = k->documents;
     for (; d < k->documents + k->documents_len; d++) {
-        if (slice_equal(d->open.id, s->document) && slice_equal(d->open.tenant, s->tenant)) {
+        if (slice_equal(d->open.id, id) && slice_equal(d->open.tenant, tenant)) {
             return d;
         }
     }
     k->documents_len++;
     *d = (struct cited_document){
-        .open = { k->collection, k->ctx, .id = s->document, .tenant = s->tenant },
-        .is_fetched = s->document.len == 0,
+        .open = { k->collection, k->ctx, .id = id, .tenant = tenant },
+        .is_fetched = id.len == 0,
     };
     return d;
+}
+
+/* A tenant's own citations do not name it, and another caller may check them. */
+static bool lacks_tenant(const struct citation_check *k, const struct sent_citation *s)
+{
+    return s->tenant.len == 0 && s->document.len > 0 && sees_all_owners(k) &&
+           own_id_is_owned(&s->id);
+}
+
+/* Gives each citation its document. One that lacks its tenant takes that of its point. */
+static enum shoal_err add_documents(struct citation_check *k)
+{
+    struct point_id ids[CITATIONS_CHECKED_MAX];
+    struct query_records found;
+    size_t len = 0;
+    for (const struct checked_citation *c = k->citations; c < k->citations + k->len; c++) {
+        if (lacks_tenant(k, c->sent)) {
+            ids[len++] = c->sent->id;
+        }
+    }
+    TRY(fetch_chunks(k, ids, len, &found));
+    for (struct checked_citation *c = k->citations; c < k->citations + k->len; c++) {
+        const struct sent_citation *s = c->sent;
+        const struct shard_record *r = lacks_tenant(k, s) ? find_chunk(&found, s->id) : NULL;
+        struct passage chunk;
+        bool has_text = false;
+        TRY(r != NULL ? read_chunk(k, r, &chunk, &has_text) : SHOAL_OK);
+        c->document = add_document(k, s->document, has_text ? chunk.tenant : s->tenant);
+    }
+    return SHOAL_OK;
 }
 
 /* Fetches the heads of all documents of one tenant. A trace only keeps the readers of a document
@@ -132,13 +206,14 @@ static enum shoal_err expect_anywhere(const struct citation_check *k, struct che
     return SHOAL_OK;
 }
 
-static int compare_records(const void *a, const void *b)
+static bool belongs_to(const struct citation_check *k, const struct passage *chunk,
+                       const struct open_document *d)
 {
-    return point_id_compare(&((const struct shard_record *)a)->id,
-                            &((const struct shard_record *)b)->id);
+    return slice_equal(chunk->document, d->id) &&
+           (!sees_all_owners(k) || slice_equal(chunk->tenant, d->tenant));
 }
 
-/* Gives the citation its place if the expected chunks have its digest. The records are sorted. */
+/* Gives the citation its place if the expected chunks are its document's, and have its digest. */
 static enum shoal_err compare_chunks(const struct citation_check *k, struct checked_citation *c,
                                      const struct query_records *found)
 {
@@ -148,16 +223,16 @@ static enum shoal_err compare_chunks(const struct citation_check *k, struct chec
     uint64_t digest = 0;
     TRY_ALLOC(chunks);
     for (size_t i = 0; i < len; i++) {
-        const struct shard_record key = { .id = c->ids[i] };
-        const struct shard_record *r = bsearch(&key, found->records, found->len, sizeof(key),
-                                               compare_records);
+        const struct shard_record *r = find_chunk(found, c->ids[i]);
         if (r == NULL) {
             return SHOAL_OK;
         }
-        const struct query_hit point = { .id = r->id, .payload = r->payload };
         bool has_text = false;
-        TRY(passage_read(k->collection, &point, arena, &chunks[i], &has_text));
-        c->has_point |= has_text && slice_equal(chunks[i].document, c->sent->document);
+        TRY(read_chunk(k, r, &chunks[i], &has_text));
+        if (has_text && !belongs_to(k, &chunks[i], &c->document->open)) {
+            return SHOAL_OK;
+        }
+        c->has_point |= has_text;
         digest = passage_digest_extend(digest, chunks[i].digest.text);
     }
     if (digest != c->sent->digest.text) {
@@ -170,7 +245,6 @@ static enum shoal_err compare_chunks(const struct citation_check *k, struct chec
 /* Fetches the chunks that the citations expect, and compares them. */
 static enum shoal_err compare_expected(const struct citation_check *k)
 {
-    const struct shard_fetch what = { .with_payload = true };
     struct query_records found;
     struct point_id *ids = NULL;
     size_t len = 0;
@@ -180,15 +254,9 @@ static enum shoal_err compare_expected(const struct citation_check *k)
             TRY(ARRAY_SPLICE(k->ctx->arena, ids, len, &cap, len, c->ids, chunks_of(c)));
         }
     }
-    if (len == 0) {
-        return SHOAL_OK;
-    }
-    TRY(query_fetch(k->collection, k->ctx, ids, len, &what, &found, k->why));
-    if (found.len > 0) {
-        qsort(found.records, found.len, sizeof(*found.records), compare_records);
-    }
+    TRY(fetch_chunks(k, ids, len, &found));
     for (struct checked_citation *c = k->citations; c < k->citations + k->len; c++) {
-        TRY(c->ids != NULL && found.len > 0 ? compare_chunks(k, c, &found) : SHOAL_OK);
+        TRY(c->ids != NULL ? compare_chunks(k, c, &found) : SHOAL_OK);
         c->ids = NULL;
     }
     return SHOAL_OK;
@@ -264,11 +332,11 @@ static enum shoal_err check_rest(struct citation_check *k, const struct sent_cit
     k->len = k->documents_len = k->tables_len = 0;
     for (size_t i = 0; i < len; i++) {
         if (out[i].state != CITATION_STANDS) {
-            k->citations[k->len++] = (struct checked_citation){
-                &list[i], &out[i], .document = add_document(k, &list[i])
-            };
+            k->citations[k->len++] = (struct checked_citation){ .sent = &list[i],
+                                                                .status = &out[i] };
         }
     }
+    TRY(add_documents(k));
     for (const struct cited_document *d = k->documents; d < k->documents + k->documents_len; d++) {
         TRY(d->is_fetched ? SHOAL_OK : fetch_heads(k, d->open.tenant));
     }

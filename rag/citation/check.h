@@ -7,6 +7,8 @@
  *     fetch gets the chunks of all passages that were found in this way.
  *  3. A passage that stands is still changed if its metadata or its tables were read, and differ.
  *
+ * A citation that names no tenant, but a tenant's point, is taken for that tenant's.
+ *
  * Each read has the caller's rights, so what the caller may not read is gone.
  *
  * Threads: any; blocks. Results lie in ctx->arena. */

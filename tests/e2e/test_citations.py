@@ -182,6 +182,20 @@ def test_metadata_count_if_a_model_was_shown_them(docs):
     assert (docs.states(plain), docs.states(shown)) == ({"stands"}, {"changed"})
 
 
+@pytest.mark.parametrize("text", [BOATS, rules("otter")], ids=["one chunk", "several"])
+def test_the_version_is_that_of_the_document_with_the_passage(docs, text):
+    ada, bob = docs.seen_by(tenant="ada"), docs.seen_by(tenant="bob")
+    hers, his = ada.put(text), bob.put(TRAIN)
+    docs.put(BUS)
+    (cited,) = ada.context("rule 3")
+    assert "tenant" not in cited
+    (now,) = docs.check([cited])["citations"]
+    assert (now["state"], now["id"], now["version"]) == ("stands", cited["id"], hers)
+    docs.put(BUS, "b")
+    mistaken = docs.check([{**cited, "tenant": "bob"}, {**cited, "document": "b"}])["citations"]
+    assert mistaken == [{"state": "changed", "version": his}, GONE]
+
+
 def test_what_the_caller_cannot_read_is_gone_like_what_never_was(rig, docs):
     ada, bob, ann = (docs.seen_by(**who) for who in ({"tenant": "ada"}, {"tenant": "bob"},
                                                      {"user": "ann"}))
