@@ -80,10 +80,9 @@ static enum shoal_err remember_losses(struct backup_site *site, const struct bac
                          loss->backup);
     }
     (void)buf_printf(&text,
-                     "%s (%s); `shoal snapshot verify` repairs what it can and lists the rest, "
-                     "which you can then delete",
-                     checks->losses_len > LOSSES_SHOWN_MAX ? " and others" : "",
-                     checks->losses[0].reason);
+                     "%s. If the server cannot repair this, put the lost parts back or delete "
+                     "what is damaged",
+                     checks->losses_len > LOSSES_SHOWN_MAX ? " and others" : "");
     TRY(buf_keep(&text, &site->arena, &kept));
     site->damage = kept.data;
     return SHOAL_OK;
