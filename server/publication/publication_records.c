@@ -34,6 +34,8 @@ static const struct json_key published_keys[] = {
       .description = "The number of its points." },
     { JSON_FIELD_OPT("bytes", struct published_record, bytes),
       .description = "The size of its objects." },
+    { JSON_FIELD_OPT("write_mark", struct published_record, write_mark),
+      .description = "The collection's `write_mark` in the state that was published." },
     { JSON_FIELD_OPT("encrypted", struct published_record, is_encrypted),
       .description = "`true` if it is encrypted." },
 };

@@ -10,6 +10,7 @@
 
 #include "base/json/json_type.h"
 #include "server/catalog/catalog_records.h"
+#include "server/gateway/write_mark.h"
 #include "server/publication/publication_place.h"
 
 #define ATTACHMENT_KIND "attachment"
@@ -30,6 +31,7 @@ struct published_record {
     /* These describe the last publish that has succeeded. */
     char published_at[JSON_TIME_MAX]; /* empty: none has */
     uint64_t points, bytes;
+    char write_mark[WRITE_MARK_MAX];
     bool is_encrypted;
 };
 extern const struct json_type published_record_type;

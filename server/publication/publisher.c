@@ -103,6 +103,7 @@ static enum shoal_err note_shard(struct publication_ledger *ledger, struct slice
     TRY(sealed_describe(head, &info, why));
     TRY(block_pack_decode(info.objects, &pack, why));
     report->points += info.points;
+    report->applied += info.applied;
     report->expires |= info.first_expiry_us != EXPIRY_NEVER;
     for (size_t i = 0; i < pack.len; i++) {
         char name[BLOCK_NAME_HEX_LEN + 1];

@@ -29,6 +29,7 @@ struct publish_order {
 
 struct publish_report {
     uint64_t points;
+    uint64_t applied;        /* the sum of the sealed shards' applied indexes */
     uint64_t objects, bytes; /* of the publication, with its head */
     uint64_t sent_objects, sent_bytes;
     uint64_t removed_objects;

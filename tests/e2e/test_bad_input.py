@@ -45,10 +45,10 @@ def stored(server):
 
 
 def state(server):
-    """A hash of all that a client can see, but for the pages of its files: a write that names a
-    point which is not there is refused when it is applied, and takes a place in the log."""
+    """A hash of all that a client can see, but for the pages of its files and its write mark: a
+    write that names a missing point is refused when it is applied, and takes a place in the log."""
     info = server.ok("GET", C)
-    del info["shoal"]["disk_bytes"]
+    del info["shoal"]["disk_bytes"], info["shoal"]["write_mark"]
     seen = [stored(server), info, server.ok("GET", "/collections")]
     return hashlib.sha256(json.dumps(seen).encode()).hexdigest()
 

@@ -15,6 +15,7 @@
 #include "server/front/qdrant/settings.h"
 #include "server/front/qdrant/status.h"
 #include "server/gateway/gateway_fence.h"
+#include "server/gateway/write_mark.h"
 #include "server/module.h"
 #include "server/publication/publication_records.h"
 #include "server/service/call_publication.h"
@@ -139,6 +140,8 @@ struct collection_report {
     struct collection_settings settings;
     struct warning warning[1];
     size_t warnings_len;
+    char write_mark[WRITE_MARK_MAX];
+    bool is_read_only;
     bool has_graph_settings;
     bool has_trial;            /* A trial has chosen an index. */
     double graph_us, lists_us; /* what a search of its sample took */
@@ -202,6 +205,11 @@ static const struct json_key storage_keys[] = {
       .description = "The time of a sample search, if a trial chose the index." },
     { JSON_FIELD_OPT("hnsw_config_is_set", struct collection_report, has_graph_settings),
       .description = "The collection was given an `hnsw_config`. Otherwise that shows defaults." },
+    { JSON_FIELD_OPT("write_mark", struct collection_report, write_mark),
+      .description = "It changes with every write, and at times without one, as after a restart. "
+                     "It is left out if a shard is missing, or the caller sees only some points." },
+    { JSON_FIELD_OPT("read_only", struct collection_report, is_read_only),
+      .description = "The collection is an attached publication, which refuses all writes." },
 };
 static const struct json_type storage_type = {
     .name = "CollectionStorage",
@@ -318,7 +326,12 @@ enum shoal_err rest_get_collection(struct rest_call *call)
     TRY(health_collection_info(&call->base, is_confined, deadline_ns, &r.info));
     if (is_confined) {
         TRY(hide_others(call, &r.info));
+    } else {
+        write_mark_of(&r.info, r.write_mark);
     }
+    const struct catalog_map *m = call_map(&call->base);
+    TRY_ALLOC(m);
+    r.is_read_only = attachment_find(m, name) != NULL;
     TRY(warn_of_tenant_filter(call, r.settings.limits, &r.info, r.warning));
     const struct shard_indexes *indexes = &r.info.sum.indexes;
     r.has_graph_settings = r.settings.graph != NULL;

@@ -29,6 +29,7 @@
 struct publish_request {
     struct slice address;
     bool force;
+    bool is_dry_run;
     bool encrypts;
     const char *keys;
     uint64_t grace_s;
@@ -48,6 +49,9 @@ static const struct json_key publish_keys[] = {
           "Also publishes a collection that is `local_only`, has passages without "
           "vectors or the hidden points of an unfinished write, or has original files or the "
           "paths of local ones." },
+    { JSON_FIELD_OPT("dry_run", struct publish_request, is_dry_run),
+      .description = "Only checks the collection, and does not touch the address. With `force`, "
+                     "the `warning` then names all that needs it." },
     { JSON_FIELD_OPT("grace_s", struct publish_request, grace_s),
       .description = "How long replaced objects stay for readers of an earlier publication; 3600 "
                      "by default." },
@@ -273,6 +277,7 @@ static enum shoal_err record(struct publish_call *p, const struct publish_report
         json_print_time(p->began_s, r.published_at);
         r.points = report->points;
         r.bytes = report->bytes;
+        write_mark_print(p->first_shard, report->applied, r.write_mark);
         r.is_encrypted = report->encrypted;
     } else if (last != NULL) {
         TRY(publication_record_read(&published_record_type, last->value, &r, why));
@@ -310,8 +315,9 @@ static enum shoal_err warn(const struct publish_call *p, const struct publish_re
         TRY(call_warn(call, "%" PRIu64 " hidden points are in its objects", p->hidden));
     }
     if (p->files > 0) {
-        TRY(call_warn(call, "%" PRIu64 " documents have their original file or its path",
-                      p->files));
+        TRY(call_warn(call,
+                      "readers get the original file or the local path of %" PRIu64 " document%s",
+                      p->files, p->files == 1 ? "" : "s"));
     }
     if (report->expires) {
         TRY(call_warn(call, "points that expire stay in its objects until they are replaced"));
@@ -368,6 +374,9 @@ static enum shoal_err publish(struct call *call, const void *request, void *repl
     TRY(check_settings(&p, &call->why));
     TRY(erasure_delete_expired(call, p.name));
     TRY(check_points(&p, &call->why));
+    if (p.request->is_dry_run) {
+        return warn(&p, reply);
+    }
     TRY(open_place(call, p.request, false, &place));
     p.address = place->address;
     p.began_s = clock_wall_ns(call->ctx.clock) / NS_PER_S;

@@ -5,6 +5,7 @@
 #include "server/backup/backups_status.h"
 #include "server/gateway/gateway_config.h"
 #include "server/gateway/store_cache.h"
+#include "server/gateway/write_mark.h"
 #include "server/module.h"
 
 /* The status waits so long for the shards of one collection. */
@@ -26,6 +27,7 @@ struct collection_status {
     struct shard_info sum;
     struct query_coverage coverage;
     size_t shortfalls;
+    char write_mark[WRITE_MARK_MAX];
     bool is_asleep;
 };
 
@@ -34,6 +36,9 @@ static const struct json_key collection_keys[] = {
     { JSON_FIELD_AS("status", struct collection_status, sum.status, cluster_health_type) },
     { JSON_FIELD("points", struct collection_status, sum.points),
       .description = "The number of its points." },
+    { JSON_FIELD_OPT("write_mark", struct collection_status, write_mark),
+      .description = "It changes with every write, and at times without one. It is left out if "
+                     "the collection sleeps or a shard is missing." },
     { JSON_FIELD("shards_asked", struct collection_status, coverage.asked),
       .description = "How many shards were asked." },
     { JSON_FIELD("shards_answered", struct collection_status, coverage.answered),
@@ -190,6 +195,7 @@ static void ask_collection(struct call *call, const struct catalog_collection *c
                                        .sum = info.sum,
                                        .coverage = info.coverage,
                                        .is_asleep = catalog_is_asleep(c) };
+    write_mark_of(&info, out->write_mark);
 }
 
 static enum shoal_err add_health(struct call *call, struct process_status *out)
