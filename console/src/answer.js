@@ -6,7 +6,7 @@ import { count, duration, percent, place } from "./format.js";
 import { parseBlocks } from "./markdown.js";
 import { isSameDocument } from "./names.js";
 import { standingOf } from "./standing.js";
-import { badge, copyButton, meter, notice } from "./widgets.js";
+import { badge, copyButton, meter, notice, prose } from "./widgets.js";
 
 /** @typedef {(citation: Citation) => void} Open */
 
@@ -100,7 +100,7 @@ function source(citation, label, open) {
     more > 0 &&
       h("small", {}, `The document has ${count(more, rows ? "more cited row" : "more cited line")}.`),
     state === "changed" && h("div.row", {}, badge("warn", "Former text")),
-    problem && h("small", {}, `The place could not be read: ${problem}`),
+    problem && h("small", {}, prose(`The place could not be read: ${problem}`)),
   );
 }
 

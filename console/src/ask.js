@@ -1,8 +1,10 @@
 // The screen Ask: a conversation with the documents of a collection.
+
 import { hitsView, strongHits, textView } from "./answer.js";
 import { call, events, path, send } from "./api.js";
 import { noDocuments } from "./collections.js";
 import { conversationList, keep, openConversation } from "./conversations.js";
+import { dialog } from "./dialog.js";
 import { fill, h, icon } from "./dom.js";
 import { gatherEvidence, reviewEvidence } from "./evidence.js";
 import { count } from "./format.js";
@@ -17,7 +19,6 @@ import { drafted, retype } from "./storage.js";
 import { threadView } from "./thread.js";
 import {
   button,
-  dialog,
   empty,
   failure,
   heading,

@@ -1,5 +1,7 @@
 // Lists, makes, restores and deletes backups, and tells what is wrong with them.
+
 import { ApiError, call, path, wholeReply } from "./api.js";
+import { dialog } from "./dialog.js";
 import { h, icon } from "./dom.js";
 import { byName, bytes, count, date } from "./format.js";
 import { tableCard } from "./lists.js";
@@ -9,12 +11,12 @@ import { storesCard, verifyBackups } from "./stores.js";
 import {
   badge,
   button,
-  dialog,
   failure,
   field,
   iconButton,
   messageOf,
   notice,
+  remark,
   select,
   toast,
 } from "./widgets.js";
@@ -164,11 +166,7 @@ function backupCells(backup) {
       backup.zone && badge("plain", backup.zone),
       backup.damaged.length > 0 && h("small.line", {}, `Cannot restore ${backup.damaged.join(", ")}.`),
       ...backup.missing.map(({ name, reason, kept }) =>
-        h(
-          "small.line",
-          {},
-          `Could not save ${name}${kept ? `, and has its copy of ${date(kept)}` : ""}: ${reason}`,
-        ),
+        remark(`Could not save ${name}${kept ? `, and has its copy of ${date(kept)}` : ""}: ${reason}`),
       ),
     ],
     date(backup.created),
@@ -200,7 +198,12 @@ async function load(signal) {
   /** @type {Status} */
   const status = await call("GET", "/v1/status", { signal });
   const problems = status.problems.filter(({ kind }) => kind === "backup_failing");
-  const stores = status.backups.map((store) => ({ ...store, check_age_s: undefined }));
+  // A trouble that is listed as a problem is not repeated in the row of its store.
+  const stores = status.backups.map((store) => ({
+    ...store,
+    check_age_s: undefined,
+    trouble: problems.some(({ cause }) => cause === store.trouble) ? undefined : store.trouble,
+  }));
   try {
     /** @type {{ result: Backup[], sleeping: SleepingSnapshot[] }} */
     const { result, sleeping } = await wholeReply("GET", "/v1/snapshots", { signal });

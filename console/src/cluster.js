@@ -1,9 +1,11 @@
 // The nodes with their shards as a picture, and the moves of shards between them.
+
 import { call } from "./api.js";
+import { dialog } from "./dialog.js";
 import { colour, h } from "./dom.js";
 import { byName, bytes, count, plain } from "./format.js";
 import { live, lookAgain } from "./live.js";
-import { badge, button, card, dialog, field, meter, notice, select, table } from "./widgets.js";
+import { badge, button, card, field, meter, notice, select, table } from "./widgets.js";
 
 /** The picture has the first collections, and the chosen one. */
 const COLLECTIONS_MAX = 24;

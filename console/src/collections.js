@@ -1,17 +1,20 @@
 // Lists, describes, makes and deletes collections, and knows what the caller may do with them.
+
 import { call, path } from "./api.js";
+import { dialog } from "./dialog.js";
 import { h, icon } from "./dom.js";
 import { byName } from "./format.js";
 import { go, link } from "./route.js";
-import { button, dialog, empty, field } from "./widgets.js";
+import { button, empty, field } from "./widgets.js";
 
 /**
  * The server decides what a key may do. This only keeps buttons away that it would refuse.
  * @param {Caller} caller
- * @param {string} name of a collection
+ * @param {Collection} collection
  * @param {"write" | "manage"} needed
  */
-export function may({ grants }, name, needed) {
+export function may({ grants }, { name, isReadOnly }, needed) {
+  if (isReadOnly) return false;
   const grant = grants.find(({ collections }) => {
     const parts = collections.split("*").map((part) => part.replace(/[\\^$.+?()[\]{}|]/g, "\\$&"));
     return new RegExp(`^${parts.join(".*")}$`, "s").test(name);
@@ -44,6 +47,7 @@ export async function listCollections(signal) {
  * @typedef {object} CollectionInfo
  * @property {number} points_count
  * @property {string} [created_at]
+ * @property {{ write_mark?: string, read_only?: boolean }} shoal
  * @property {Record<string, { data_type: string }>} [payload_schema]
  * @property {{ embedder?: string, params: { vectors?: VectorSettings | Record<string, VectorSettings> } }} config
  */
@@ -61,6 +65,7 @@ export async function loadCollection(name, signal) {
   const {
     points_count,
     created_at,
+    shoal,
     payload_schema = {},
     config,
   } = await call("GET", path`/collections/${name}`, { signal });
@@ -72,6 +77,8 @@ export async function loadCollection(name, signal) {
     name,
     created: created_at,
     points: points_count,
+    writeMark: shoal.write_mark,
+    isReadOnly: shoal.read_only,
     embedder: config.embedder,
     vectors: Object.keys(spaces).filter((space) => !spaces[space].multivector_config),
     fields: Object.fromEntries(Object.entries(payload_schema).map(([key, index]) => [key, index.data_type])),
@@ -150,7 +157,7 @@ export function noDocuments({ caller, collection }) {
       points,
     );
   }
-  if (!may(caller, collection.name, "write")) {
+  if (!may(caller, collection, "write")) {
     return empty("documents", "No documents yet", "This collection has none that you may read.");
   }
   const add = h("a.button.primary", { href: link({ screen: "documents" }) }, icon("upload"), "Add documents");

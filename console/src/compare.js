@@ -1,8 +1,10 @@
 // Runs one search by words, by vectors and reranked, and shows the three results side by side.
+
 import { call, path } from "./api.js";
 import { noDocuments } from "./collections.js";
 import { fill, h, icon } from "./dom.js";
 import { duration, percent, place, plain } from "./format.js";
+import { ofOneMoment } from "./moment.js";
 import { scopeButton, scopeFilter } from "./names.js";
 import { citationOf, queryPoints } from "./points.js";
 import { amended, go, remember } from "./route.js";
@@ -162,11 +164,16 @@ export function searchForm(view, hint, resultsOf) {
     const lost = await lostSources(collection.name, scope, signal);
     return lost ? notice("warn", lost) : resultsOf(scoped, text);
   }
+  let shown = new AbortController();
   function search() {
     const text = input.value.trim();
+    shown.abort();
+    shown = new AbortController();
+    const watched = { ...view, signal: AbortSignal.any([signal, shown.signal]) };
+    const found = () => ofOneMoment(watched, () => find(text));
     remember({ q: text });
     searched.set(text || null);
-    fill(results, text ? later(find(text), "Searching") : empty("search", "Try a search", hint));
+    fill(results, text ? later(found(), "Searching") : empty("search", "Try a search", hint));
   }
   /** @param {SubmitEvent} event */
   function onsubmit(event) {

@@ -1,9 +1,10 @@
 // Keeps conversations in the browser's local storage, one item each, by person or tenant and by collection.
+import { dialog } from "./dialog.js";
 import { h } from "./dom.js";
 import { date } from "./format.js";
 import { link, params, remember } from "./route.js";
 import { keysOf, ownKey, randomId, store } from "./storage.js";
-import { dialog, iconButton, refill } from "./widgets.js";
+import { iconButton, refill } from "./widgets.js";
 
 const KIND = "shoal.conversation";
 

@@ -1,18 +1,19 @@
 // The list of a collection's documents. The server searches and sorts them, and one page is shown.
+
 import { ApiError, call, path, tenantQuery } from "./api.js";
 import { may } from "./collections.js";
+import { dialog } from "./dialog.js";
 import { fill, h } from "./dom.js";
 import { bytes, count, date, number, readersOf } from "./format.js";
 import { livePages } from "./lists.js";
 import { lookAgain } from "./live.js";
-import { listDocuments, nameFilter, nameInput } from "./names.js";
+import { listDocuments, NEWEST, nameFilter, nameInput, newestDocument } from "./names.js";
 import { remember } from "./route.js";
-import { badge, card, dialog, iconButton, refill, select, table } from "./widgets.js";
+import { badge, card, iconButton, refill, select, table } from "./widgets.js";
 
 const PAGE = 100;
 /** For a page by name the server reads all documents. So a larger collection opens with its newest. */
 const BY_NAME_POINTS_MAX = 200_000;
-const NEWEST = { order_by: "updated", descending: true };
 const EXPIRES = { key: "_expires_at", range: { gte: "1970-01-01T00:00:00Z" } };
 
 /**
@@ -78,7 +79,7 @@ function pageLoader(view) {
   return async (/** @type {{ filter?: object }} */ query) => {
     const all = await countDocuments(view);
     if (all === 0) return { entries: [], next: null, all, total: 0 };
-    const stamp = JSON.stringify([query, all, await listDocuments(view, { ...NEWEST, limit: 1 })]);
+    const stamp = JSON.stringify([query, all, await newestDocument(view)]);
     if (stamp === last?.stamp) return last.page;
     const total = query.filter ? await countDocuments(view, query.filter) : all;
     const { documents, next_offset } = await listDocuments(view, { ...query, limit: PAGE });
@@ -95,7 +96,7 @@ function pageLoader(view) {
  */
 export async function documentList(view, open, none) {
   const { caller, collection, params, signal } = view;
-  const mayWrite = may(caller, collection.name, "write");
+  const mayWrite = may(caller, collection, "write");
   const loadPage = pageLoader(view);
   const search = nameInput(begin);
   search.value = params.get("find") ?? "";

@@ -9,7 +9,7 @@ import { splitWithReader } from "./reader.js";
 import { remember } from "./route.js";
 import { syncNote } from "./sources.js";
 import { uploadsOf } from "./uploads.js";
-import { button, heading, messageOf, toast } from "./widgets.js";
+import { button, heading, messageOf, notice, toast } from "./widgets.js";
 
 /**
  * @param {Collection} collection
@@ -72,7 +72,7 @@ export async function documentsScreen(view) {
     split.open({ document: id, tenant });
   }
   const isOfVectors = !collection.embedder && collection.points > 0 && (await countDocuments(view)) === 0;
-  const mayAdd = may(caller, collection.name, "write") && !isOfVectors;
+  const mayAdd = may(caller, collection, "write") && !isOfVectors;
   const command = h("code", {}, `shoal ingest --watch ${collection.name} FOLDER`);
   const none = mayAdd
     ? h("p.hint", {}, "No documents yet. To keep a folder in sync, run ", command)
@@ -83,7 +83,9 @@ export async function documentsScreen(view) {
   }
   fill(
     content,
-    heading("Documents", may(caller, collection.name, "manage") && button("Delete the collection", remove)),
+    heading("Documents", may(caller, collection, "manage") && button("Delete the collection", remove)),
+    collection.isReadOnly &&
+      notice("plain", "This collection is an attached publication, and can only be read."),
     note,
     mayAdd && dropZone(collection, content),
     list,

@@ -1,9 +1,11 @@
 // Shows and edits the filter of a search. It stands in the address, in the API's own form.
+
 import { parseJson } from "./api.js";
+import { dialog } from "./dialog.js";
 import { h, icon } from "./dom.js";
 import { plain } from "./format.js";
 import { amended, go } from "./route.js";
-import { button, dialog, field, select } from "./widgets.js";
+import { button, field, select } from "./widgets.js";
 
 /**
  * A clause may be one condition in the place of a list. The result has lists.

@@ -2,7 +2,7 @@
 import { call } from "./api.js";
 import { h } from "./dom.js";
 import { bytes, duration, number } from "./format.js";
-import { badge, card, table } from "./widgets.js";
+import { badge, card, remark, table } from "./widgets.js";
 
 /** @param {AbortSignal} signal */
 export async function loadFleet(signal) {
@@ -21,7 +21,7 @@ function workerRow(worker) {
   const shared = worker.name_is_shared && "another worker has this name";
   const note = fetching ? `fetching ${fetching}` : (trouble ?? shared);
   return [
-    [h("strong", {}, name), note && h("small.line", {}, note)],
+    [h("strong", {}, name), remark(note)],
     gateway ?? "this one",
     zone,
     labels,
@@ -40,7 +40,7 @@ function state({ fetch, loading, asleep, refused }) {
 function copyRows({ name, models }) {
   return models.map((model) => [
     [model.name, h("small.line", {}, name)],
-    [state(model), model.trouble && h("small.line", {}, model.trouble)],
+    [state(model), remark(model.trouble)],
     ...[model.read_tokens_per_s, model.write_tokens_per_s].map((speed) => (speed ? number(speed) : "–")),
     number(model.running),
     number(model.waiting),

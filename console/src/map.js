@@ -1,6 +1,8 @@
 // A map of a sample of the vectors, on which similar points lie together.
+
 import { colour, fill, h, svg } from "./dom.js";
 import { count, number, plain } from "./format.js";
+import { ofOneMoment } from "./moment.js";
 import { denseVector, noPoints, pointView, queryPoints } from "./points.js";
 import { amended, go } from "./route.js";
 import { tsne } from "./tsne.js";
@@ -208,6 +210,9 @@ export function mapTab(view, open) {
     "div.stack",
     {},
     vectors.length > 1 && h("div.row", {}, chooser),
-    later(drawMap(view, open, space), "Sampling points"),
+    later(
+      ofOneMoment(view, () => drawMap(view, open, space)),
+      "Sampling points",
+    ),
   );
 }

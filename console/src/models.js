@@ -5,7 +5,7 @@ import { drawFleet, loadFleet } from "./fleet.js";
 import { duration, number } from "./format.js";
 import { live } from "./live.js";
 import { histogram, loadMetrics, observations, quantile } from "./metrics.js";
-import { badge, card, empty, table } from "./widgets.js";
+import { badge, card, empty, remark, table } from "./widgets.js";
 
 function noModels() {
   const command = h("code", {}, "shoal model list");
@@ -53,7 +53,7 @@ function draw({ models, providers, metrics, fleet }) {
   const rows = providers.map(({ name, url, up, trouble }) => [
     name,
     url,
-    [badge(up ? "good" : "bad", up ? "Up" : "Down"), trouble && h("small.line", {}, trouble)],
+    [badge(up ? "good" : "bad", up ? "Up" : "Down"), remark(trouble)],
   ]);
   const columns = ["Model", "Kind", "State", "#Calls", "#Median time"];
   return [

@@ -1,8 +1,10 @@
 // Finds documents by their names among all that the caller may read, and lets the user choose some as sources.
+
 import { call, path } from "./api.js";
+import { dialog } from "./dialog.js";
 import { fill, h, icon } from "./dom.js";
 import { byName, count } from "./format.js";
-import { button, dialog, failure } from "./widgets.js";
+import { button, failure } from "./widgets.js";
 
 /** So many documents are listed at a time. */
 const PAGE = 500;
@@ -23,6 +25,14 @@ export function listDocuments({ collection, signal }, request) {
   const body = { limit: PAGE, ...request };
   return call("POST", path`/v1/collections/${collection.name}/documents/list`, { body, signal });
 }
+
+export const NEWEST = { order_by: "updated", descending: true };
+
+/**
+ * Returns a page with the document that was changed last, which an index tells cheaply.
+ * @param {CollectionView} view
+ */
+export const newestDocument = (view) => listDocuments(view, { ...NEWEST, limit: 1 });
 
 /**
  * Returns the filter for documents that have each of some words in their path, title or tenant. A file's

@@ -9,7 +9,7 @@ import { histogram, loadMetrics, observations, quantile, since, total } from "./
 import { problemNotice } from "./problems.js";
 import { link } from "./route.js";
 import { cacheCard } from "./stores.js";
-import { badge, card, meter, table } from "./widgets.js";
+import { badge, card, meter, remark, table } from "./widgets.js";
 
 /** @import { Histogram } from "./metrics.js" */
 
@@ -107,7 +107,7 @@ function collectionRow(
       badge(...states[status]),
       shards_short_of_copies > 0 &&
         badge("warn", `${count(shards_short_of_copies, "shard")} under-replicated`),
-      trouble && h("small.line", {}, trouble),
+      remark(trouble),
     ],
     number(points),
     asleep ? "–" : `${shards_answered} of ${shards_asked}`,

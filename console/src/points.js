@@ -1,8 +1,10 @@
 // Browses the points of a collection with their payloads and vectors.
+
 import { call, parseJson, path } from "./api.js";
 import { fill, h, svg } from "./dom.js";
 import { count, date, plain } from "./format.js";
 import { livePages } from "./lists.js";
+import { ofOneMoment } from "./moment.js";
 import { amended } from "./route.js";
 import { badge, button, empty, jsonView, later, notice } from "./widgets.js";
 
@@ -167,5 +169,6 @@ async function similarPoints(view, open, near) {
  */
 export function pointsTab(view, open) {
   const near = view.params.get("near");
-  return later(near ? similarPoints(view, open, near) : allPoints(view, open), "Loading points");
+  const points = near ? ofOneMoment(view, () => similarPoints(view, open, near)) : allPoints(view, open);
+  return later(points, "Loading points");
 }

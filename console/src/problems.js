@@ -1,7 +1,7 @@
 // Shows the server's list of current problems.
 import { h } from "./dom.js";
 import { date } from "./format.js";
-import { notice } from "./widgets.js";
+import { notice, remark } from "./widgets.js";
 
 /** @param {Status["problems"][number]} problem */
 export function problemNotice({ kind, severity, collection, subject, cause, since, remedy }) {
@@ -10,8 +10,8 @@ export function problemNotice({ kind, severity, collection, subject, cause, sinc
   const shown = notice(
     severity === "error" ? "bad" : "warn",
     h("strong", {}, place ? `${title}: ${place}` : title),
-    h("small.line", {}, `Since ${date(since)}: ${cause}`),
-    h("small.line", {}, remedy),
+    remark(`Since ${date(since)}: ${cause}`),
+    remark(remedy),
   );
   shown.setAttribute("role", "alert");
   return shown;

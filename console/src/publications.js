@@ -1,19 +1,39 @@
 // Publications: where collections were published, and those of others that this server serves.
+
 import { call, path, wholeReply } from "./api.js";
+import { dialog } from "./dialog.js";
 import { h, icon } from "./dom.js";
 import { byName, bytes, count, date, number } from "./format.js";
 import { tableCard } from "./lists.js";
 import { live, lookAgain } from "./live.js";
 import { link } from "./route.js";
-import { badge, button, dialog, field, iconButton, select, toast } from "./widgets.js";
+import { badge, button, field, iconButton, notice, remark, select, toast } from "./widgets.js";
 
 /**
  * @typedef {{ address: string, published_at?: string, points?: number, encrypted?: boolean }} Publication
- * @typedef {Publication & { collection: string, bytes?: number, pointsNow?: number, isGone: boolean }} Published
+ * @typedef {Publication & { collection: string, bytes?: number, write_mark?: string, change?: string, isGone: boolean }} Published
  * @typedef {Publication & { name: string, checked_at?: string, problem?: string }} Attached
  */
 
 const ROOTS = "It must lie within the server's --publication-roots.";
+
+/**
+ * Returns whether the collection can be published only by force. If so, the operator has agreed to that.
+ * @param {string} target
+ * @param {object} body
+ */
+async function agreeToForce(target, body) {
+  /** @type {{ warning?: string }} */
+  const { warning } = await wholeReply("POST", target, { body: { ...body, force: true, dry_run: true } });
+  if (!warning) return false;
+  const agrees = await dialog(
+    { title: "Publish it all the same?", verb: "Publish all the same", danger: true, action() {} },
+    h("p", {}, "The server publishes this collection only if you accept the following:"),
+    warning.split("; ").map((concern) => notice("warn", concern)),
+  );
+  if (!agrees) throw new Error("Nothing was published.");
+  return true;
+}
 
 /**
  * @param {string[]} collections to choose from
@@ -26,9 +46,9 @@ async function publish(collections, { collection = "", address, encrypted }) {
   const encrypt = h("input", { type: "checkbox", checked: encrypted });
   async function action() {
     const body = { address: place.value.trim(), encrypt: encrypt.checked };
-    const { result, warning } = await wholeReply("POST", path`/v1/collections/${what.value}/publish`, {
-      body,
-    });
+    const target = path`/v1/collections/${what.value}/publish`;
+    const force = await agreeToForce(target, body);
+    const { result, warning } = await wholeReply("POST", target, { body: { ...body, force } });
     const done = `Published ${count(result.points, "point")}, and sent ${bytes(result.sent_bytes)}.`;
     toast("good", done);
     if (warning) toast("bad", warning);
@@ -96,16 +116,23 @@ function nameCell(name, { address, encrypted }) {
 }
 
 /**
- * A publication is a copy, so the row says how the collection is known to differ from it.
+ * A publication is a copy, so its row says how the collection is known to differ from it.
  * @param {Published} published
+ * @param {Status["collections"][number]} [now]
  */
+function changeSince({ published_at, points = 0, write_mark }, now) {
+  if (!now) return "The collection was deleted, but this copy can still be read.";
+  if (!published_at || !(now.write_mark || now.asleep)) return undefined;
+  if (now.points !== points) return `The collection now has ${count(now.points, "point")}.`;
+  if (now.asleep) return "The collection sleeps, so it is not known whether it has changed since.";
+  return now.write_mark === write_mark ? undefined : "The collection may have changed since.";
+}
+
+/** @param {Published} published */
 function publishedCells(published) {
-  const { collection, published_at, points = 0, pointsNow = points, isGone } = published;
-  const change = isGone
-    ? "The collection was deleted, but this copy can still be read."
-    : published_at && pointsNow !== points && `The collection now has ${count(pointsNow, "point")}.`;
+  const { collection, published_at, points = 0, change } = published;
   return [
-    [...nameCell(h("strong", {}, collection), published), change && h("small.line", {}, change)],
+    [...nameCell(h("strong", {}, collection), published), remark(change)],
     date(published_at) || badge("warn", "not finished"),
     published_at && number(points),
     published_at && bytes(published.bytes ?? 0),
@@ -116,7 +143,7 @@ function publishedCells(published) {
 function attachedCells(attached) {
   const { name, problem, checked_at, published_at, points = 0 } = attached;
   const state = problem
-    ? [badge("bad", "Failing"), h("small.line", {}, problem)]
+    ? [badge("bad", "Failing"), remark(problem)]
     : badge(checked_at ? "good" : "plain", checked_at ? "Served" : "Not read yet");
   return [
     nameCell(h("a", { href: link({ collection: name, screen: "search" }) }, name), attached),
@@ -138,7 +165,7 @@ async function load(signal) {
   for (const each of published) {
     const now = stored.get(each.collection);
     each.isGone = !now;
-    if (now && !now.asleep && now.shards_answered === now.shards_asked) each.pointsNow = now.points;
+    each.change = changeSince(each, now);
   }
   return {
     published: published.sort((a, b) => byName(a.collection, b.collection) || byName(a.address, b.address)),

@@ -1,5 +1,7 @@
 // The screen API: tries any request of /openapi.json with the user's key.
+
 import { call, freshKeyHeader, parseJson, pieces, received, request, storedKey } from "./api.js";
+import { dialog } from "./dialog.js";
 import { fill, h } from "./dom.js";
 import { bytes, duration, json } from "./format.js";
 import { endpoints, example, resolve, typeOf } from "./openapi.js";
@@ -10,7 +12,6 @@ import {
   button,
   card,
   copyButton,
-  dialog,
   download,
   field,
   heading,

@@ -9,8 +9,8 @@ import { mapTab } from "./map.js";
 import { pointsTab } from "./points.js";
 import { splitWithReader } from "./reader.js";
 import { resultsTab } from "./results.js";
-import { amended, refresh } from "./route.js";
-import { button, heading, notice, tabs } from "./widgets.js";
+import { amended } from "./route.js";
+import { heading, tabs } from "./widgets.js";
 
 const TABS = { results: "Results", compare: "Compare", points: "Points", map: "Map" };
 
@@ -31,26 +31,15 @@ export function searchScreen(view) {
   const split = splitWithReader(view, content);
   const isPlain = tab === "results" && onlyReads(view.caller) && !text;
   const size = h("small", {}, sizeOf(collection));
-  // The list of points follows the server. A result or a map is not redrawn while somebody reads it.
-  const isOfOneMoment = tab === "map" || params.has(tab === "points" ? "near" : "q");
-  const changed = notice(
-    "warn",
-    "The collection has changed since this was loaded. ",
-    button("Refresh", refresh),
-  );
-  changed.hidden = true;
   /** @param {Event} event */
   function follow(event) {
-    if (!(event instanceof CustomEvent)) return;
-    fill(size, sizeOf(event.detail));
-    changed.hidden &&= !isOfOneMoment || event.detail.points === collection.points;
+    if (event instanceof CustomEvent) fill(size, sizeOf(event.detail));
   }
   collectionEvents.addEventListener("loaded", follow, { signal: view.signal });
   // The links have no query, which would be that of this moment. The next tab takes it from the draft.
   fill(
     content,
     heading("Search", !isPlain && size),
-    changed,
     !isPlain && [
       tabs("Views", TABS, tab, (name) => amended({ tab: name, near: "", q: "" })),
       filterBar(filtered),

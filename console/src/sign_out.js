@@ -1,10 +1,12 @@
 // Signs all tabs out, and leaves nothing in the browser. storage.js says how the other tabs learn of it.
+
 import { countConversations } from "./conversations.js";
+import { dialog } from "./dialog.js";
 import { fill, h } from "./dom.js";
 import { count } from "./format.js";
 import { endSession } from "./oidc.js";
 import { hasDrafts, hasMissedSignOut, signedOut, wipeTab } from "./storage.js";
-import { dialog, waiting } from "./widgets.js";
+import { waiting } from "./widgets.js";
 
 /** Returns the address that ends the issuer's own session, if there is one. */
 export function leaveTab() {

@@ -4,7 +4,7 @@ import { h } from "./dom.js";
 import { byName, count, date, number } from "./format.js";
 import { searchableList } from "./lists.js";
 import { live } from "./live.js";
-import { badge, button, card, empty, meter, notice, table } from "./widgets.js";
+import { badge, button, card, empty, meter, notice, prose, table } from "./widgets.js";
 
 /** @type {Record<string, [Tone, string]>} */
 const STATES = {
@@ -29,7 +29,7 @@ function sourceCard(source, caller) {
     scans > 0 && `${count(scans, "scan")} left to read`,
     originals > 0 && `${count(originals, "original")} left to keep`,
   ];
-  const rows = failures.map((failure) => [h("bdi", {}, failure.path), failure.text]);
+  const rows = failures.map((failure) => [h("bdi", {}, failure.path), prose(failure.text)]);
   return card(
     `${collection}: ${name}`,
     [badge(...(STATES[state] ?? ["plain", state])), caller.role === "operator" && button("Sync now", sync)],

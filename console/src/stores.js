@@ -1,9 +1,11 @@
 // The state of the backup stores with their checks, and the cache of what is read from stores.
+
 import { call } from "./api.js";
+import { dialog } from "./dialog.js";
 import { h } from "./dom.js";
 import { bytes, count, date, number, percent } from "./format.js";
 import { lookAgain } from "./live.js";
-import { badge, card, dialog, meter, notice, table } from "./widgets.js";
+import { badge, card, meter, notice, prose, remark, table } from "./widgets.js";
 
 /** @type {Record<BackupStore["state"], [Tone, string]>} */
 const STATES = {
@@ -22,7 +24,7 @@ export async function verifyBackups() {
   const rows = damaged.map(({ backup, collection, reason }) => [
     backup,
     collection ?? "Aliases and tenants",
-    reason,
+    prose(reason),
   ]);
   lookAgain();
   dialog(
@@ -37,7 +39,7 @@ export async function verifyBackups() {
 function storeRow({ store, gateway, zone, state, last_backup, oldest_check, trouble }) {
   return [
     [store ? h("code", {}, store) : `The store of ${gateway}`, zone && badge("plain", zone)],
-    [badge(...STATES[state]), trouble && h("small.line", {}, trouble)],
+    [badge(...STATES[state]), remark(trouble)],
     date(last_backup) || "–",
     date(oldest_check) || (last_backup ? "Not all are checked yet" : "–"),
   ];
@@ -48,7 +50,7 @@ export function storesCard(stores) {
   return card(
     stores.length > 1 ? "Stores" : "Store",
     null,
-    table(["Place", "State", "Last backup", "All parts checked since"], stores.map(storeRow)),
+    table(["Place", "State", "Last backup", "Oldest check of a part"], stores.map(storeRow)),
     h("small", {}, "The server reads each part back about once a week, and sends bad ones again."),
   );
 }

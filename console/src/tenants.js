@@ -1,5 +1,7 @@
 // Tenants and their keys: for the operator all of them, and for a tenant what its own key may do.
+
 import { call, path, wholeReply } from "./api.js";
+import { dialog } from "./dialog.js";
 import { fill, h, icon } from "./dom.js";
 import { byName, count, date } from "./format.js";
 import { searchableList } from "./lists.js";
@@ -9,7 +11,6 @@ import {
   button,
   card,
   copyButton,
-  dialog,
   empty,
   field,
   iconButton,
@@ -48,7 +49,13 @@ async function editTenant(tenant) {
     field("Limits", limits, "Without rules of its own it gets those of the server."),
     field("Weight", weight, "How many of its requests start per round while the server is busy."),
     field("Parent", parent, "Optional: a tenant whose limits its children share."),
-    !tenant && h("label.check", {}, inherits, "It inherits what a deleted tenant has left."),
+    !tenant &&
+      h(
+        "label.check",
+        {},
+        inherits,
+        "If this tenant existed before and was deleted, take over its points, quotas and costs.",
+      ),
   );
   lookAgain();
   return isDone && name.value.trim();

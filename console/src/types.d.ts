@@ -34,6 +34,10 @@ interface Collection {
   /** It tells a collection from an earlier one of its name. */
   created?: string;
   points: number;
+  /** It changes with every write. A caller who sees only some points gets none. */
+  writeMark?: string;
+  /** It is an attached publication. */
+  isReadOnly?: boolean;
   embedder?: string;
   /** The dense vectors, by name. */
   vectors: string[];
@@ -313,6 +317,7 @@ interface Status {
     name: string;
     status: "green" | "yellow" | "grey" | "red";
     points: number;
+    write_mark?: string;
     shards_asked: number;
     shards_answered: number;
     shards_short_of_copies: number;

@@ -1,11 +1,13 @@
 // Sends files to a collection one after the other, and shows what became of each. Uploads go on while
 // another screen is shown.
+
 import { ApiError, call, path, putFile } from "./api.js";
+import { dialog } from "./dialog.js";
 import { fill, h } from "./dom.js";
 import { bytes, count, date, number, percent } from "./format.js";
 import { link } from "./route.js";
 import { signedOut } from "./storage.js";
-import { badge, button, dialog, messageOf, meter } from "./widgets.js";
+import { badge, button, messageOf, meter, prose } from "./widgets.js";
 
 /** @typedef {{ id: string, file?: File, leftOut?: string }} Upload A file, or the reason to leave it out. */
 
@@ -27,7 +29,7 @@ function drawRow(row, id, state, reasons = []) {
     row,
     h("bdi", {}, id),
     h("span.row", {}, state),
-    reasons.map((reason) => h("small", {}, reason)),
+    reasons.map((reason) => h("small", {}, prose(reason))),
   );
 }
 
@@ -144,10 +146,9 @@ class Uploads {
   /**
    * Returns the id under which a file is to be stored, or nothing if it is skipped.
    * @param {string} id
-   * @param {File} file
    * @param {AbortSignal} signal
    */
-  async #chooseId(id, file, signal) {
+  async #chooseId(id, signal) {
     const stored = await storedAs(this.#collection, id);
     signal.throwIfAborted();
     if (!stored) return id;
@@ -185,7 +186,7 @@ class Uploads {
     onProgress(0);
     row.className = "current";
     try {
-      const chosen = await this.#chooseId(id, file, signal);
+      const chosen = await this.#chooseId(id, signal);
       if (!chosen) {
         row.className = "";
         drawRow(row, id, badge("plain", "Left out"), ["A document has this name already."]);

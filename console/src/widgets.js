@@ -12,12 +12,31 @@ export function messageOf(error) {
 }
 
 /**
+ * Shows a message of the server, which puts names and commands between backticks. Other children stay.
+ * @param {Child} message
+ * @returns {Child}
+ */
+export function prose(message) {
+  if (typeof message !== "string") return message;
+  return message.split(/`([^`]+)`/).map((piece, i) => (i % 2 === 1 ? h("code", {}, piece) : piece));
+}
+
+/**
+ * Shows a message, if there is one, on a small line of its own.
+ * @param {Child} message
+ */
+export function remark(message) {
+  return message && h("small.line", {}, prose(message));
+}
+
+/**
  * @param {Tone} tone
  * @param {Child[]} children
  */
 export function notice(tone, ...children) {
   const sign = tone !== "plain" && icon(tone === "good" ? "check" : "warning");
-  return h("div.notice", { class: tone, role: tone === "bad" && "alert" }, sign, h("div", {}, children));
+  const text = h("div", {}, children.map(prose));
+  return h("div.notice", { class: tone, role: tone === "bad" && "alert" }, sign, text);
 }
 
 /**
@@ -48,8 +67,8 @@ export function toastArea() {
  * @param {string} text
  */
 export function toast(tone, text) {
-  if ([...toasts.children].some((other) => other.textContent === text)) return;
   const element = notice(tone, text);
+  if ([...toasts.children].some((other) => other.textContent === element.textContent)) return;
   element.append(iconButton("close", "Dismiss", () => element.remove()));
   toasts.append(element);
   if (tone !== "bad") setTimeout(() => element.remove(), 6000);
@@ -147,7 +166,7 @@ export function waiting(text) {
  */
 export function empty(name, title, text, ...actions) {
   const sign = h("div.sign", {}, icon(name));
-  return h("div.empty", {}, sign, h("h2", {}, title), h("p", {}, text), h("div.row", {}, actions));
+  return h("div.empty", {}, sign, h("h2", {}, title), h("p", {}, prose(text)), h("div.row", {}, actions));
 }
 
 /**
@@ -225,44 +244,6 @@ export function field(label, control, hint) {
 export function select(options, current, attributes = {}) {
   const all = options.map(([value, title]) => h("option", { value, selected: value === current }, title));
   return h("select", attributes, all);
-}
-
-/**
- * Shows a form over the page. It stays open, with the reason, if its action fails.
- * @param {{ title: string, verb: string, danger?: boolean, action?: () => unknown, others?: Child }} options
- * @param {Child[]} children
- * @returns {Promise<boolean>} whether the action was done
- */
-export function dialog({ title, verb, danger, action, others }, ...children) {
-  const element = h("dialog", { "aria-label": title });
-  const problem = h("div");
-  const submit = h("button.button", { class: danger ? "danger" : "primary" }, verb);
-  /** @param {SubmitEvent} event */
-  async function onsubmit(event) {
-    event.preventDefault();
-    if (submit.ariaBusy) return;
-    submit.ariaBusy = "true";
-    try {
-      await action?.();
-      element.close("done");
-    } catch (error) {
-      if (element.open) fill(problem, failure(error));
-      else toast("bad", messageOf(error));
-    } finally {
-      submit.ariaBusy = null;
-    }
-  }
-  const actions = h("footer.row", {}, action && button("Cancel", () => element.close()), others, submit);
-  const form = h("form.stack", { onsubmit }, h("h2", {}, title), children, problem, actions);
-  element.append(form);
-  document.body.append(element);
-  element.showModal();
-  return new Promise((resolve) => {
-    element.addEventListener("close", () => {
-      element.remove();
-      resolve(element.returnValue === "done");
-    });
-  });
 }
 
 /**

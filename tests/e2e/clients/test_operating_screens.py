@@ -19,6 +19,7 @@ browser, visit = test_screens.browser, test_screens.visit
 API = "/v1/collections/"
 VECTORS = {"vectors": {"size": 2, "distance": "Dot"}}
 LOST = "The server has not answered since"
+CHANGED = "The collection may have changed since"
 
 
 @pytest.fixture(scope="module")
@@ -83,7 +84,7 @@ def test_a_collection_that_goes_and_comes_is_shown_anew(server: Shoald, visit: V
     expect(page.locator(".heading")).to_contain_text("1 point")
     operate(server, "DELETE", API + "again")
     come_back(page)
-    expect(page.get_by_text("`again` doesn't exist")).to_be_visible()
+    expect(page.get_by_text("again doesn't exist").locator("code")).to_have_text("again")
     create(server, "again", {"a.md": "New.", "b.md": "Newer."})
     operate(server, "PUT", "/collections/another", VECTORS)
     come_back(page)
@@ -97,9 +98,43 @@ def test_a_collection_that_goes_and_comes_is_shown_anew(server: Shoald, visit: V
     settle(page)
     store(server, "again", {"d.md": "New again."})
     come_back(page)
-    expect(page.get_by_text("The collection has changed since this was loaded")).to_be_visible()
+    expect(page.get_by_text(CHANGED)).to_be_visible()
     button(page, "Refresh").click()
     expect(page.locator(".results")).to_contain_text("d.md")
+
+
+@pytest.mark.parametrize("tenant", [None, "editor"])
+def test_a_result_notices_a_write_that_keeps_the_number_of_points(server: Shoald, visit: Visit,
+                                                                  tenant: str | None) -> None:
+    name = f"edited-{tenant}"
+    operate(server, "PUT", API + name, {"embedder": "none"})
+    key = new_key(server, tenant)["key"] if tenant else KEY
+    store(server, name, {"tide.md": "High water is at six."}, key)
+    page = visit(server, f"collection={name}&screen=search&tab=results", key=key)
+    for before, after in (("six", "ten"), ("ten", "two")):
+        page.get_by_label("Search for").fill("water")
+        page.keyboard.press("Enter")
+        expect(page.locator(".results")).to_contain_text(before)
+        expect(page.get_by_text(CHANGED)).to_have_count(0)
+        store(server, name, {"tide.md": f"High water is at {after}."}, key)
+        come_back(page)
+        expect(page.get_by_text(CHANGED)).to_be_visible()
+    told = server.ok("GET", f"/collections/{name}", headers={"api-key": key.encode()})
+    assert ("write_mark" in told["shoal"]) == (tenant is None)
+
+
+def test_a_map_notices_a_changed_vector(server: Shoald, visit: Visit) -> None:
+    def put(*vectors: list[int]) -> None:
+        points = [{"id": n, "vector": vector} for n, vector in enumerate(vectors)]
+        operate(server, "PUT", "/collections/mapped/points?wait=true", {"points": points})
+
+    operate(server, "PUT", "/collections/mapped", {**VECTORS, "shard_number": 2})
+    put([1, 0], [0, 1], [1, 1])
+    page = visit(server, "collection=mapped&screen=search&tab=map")
+    expect(page.locator(".map circle")).to_have_count(3)
+    put([2, 0])
+    come_back(page)
+    expect(page.get_by_text(CHANGED)).to_be_visible()
 
 
 def test_a_server_that_is_away_is_told_until_it_returns(server: Shoald, visit: Visit) -> None:
@@ -277,6 +312,27 @@ def test_a_form_undoes_nothing_that_happened_while_it_was_open(server: Shoald,
     assert (tenant["weight"], tenant["limits"]) == (7, "calls=requests:5/s")
 
 
+def test_a_dialog_keeps_what_was_typed_until_it_is_cancelled(server: Shoald, visit: Visit) -> None:
+    create(server, "typed", {"a.md": "A line."})
+    for screen, opener, label, keeps in (("search", "Edit as JSON", "Filter", True),
+                                         ("search", "Filter", "Value", True),
+                                         ("search", "New collection", "Name", True),
+                                         ("documents", "Delete the collection", "name", False)):
+        page = visit(server, f"collection=typed&screen={screen}")
+        field = page.get_by_role("dialog").get_by_label(label)
+        button(page, opener).click()
+        first = field.input_value()
+        field.fill("typed")
+        page.keyboard.press("Escape")
+        expect(field).to_have_count(0)
+        button(page, opener).click()
+        expect(field).to_have_value("typed" if keeps else first)
+        agree(page, "Cancel")
+        button(page, opener).click()
+        expect(field).to_have_value(first)
+        page.close()
+
+
 def test_a_blank_name_is_told_plainly(server: Shoald, visit: Visit) -> None:
     page = visit(server, "screen=operate&tab=tenants")
     for opener in ("New collection", "New tenant"):
@@ -344,6 +400,10 @@ def test_backups_show_their_checks_and_restore_what_was_chosen(server: Shoald, v
     agree(page, "Done")
     expect(page.get_by_text("Cannot restore alpha.")).to_be_visible()
     expect(row(page, str(root / "store"))).to_contain_text("Failing")
+    damage = page.get_by_text("damaged: alpha in")
+    expect(damage).to_have_count(1)
+    expect(damage).not_to_contain_text(re.compile("[0-9a-f]{64}|verify"))
+    expect(page.get_by_role("alert").locator("code")).to_have_text("shoal snapshot create")
     button(page, f"Delete {backup}").click()
     agree(page, "Delete")
     expect(button(page, f"Delete {backup}")).to_have_count(0)
@@ -391,7 +451,10 @@ def test_a_publication_from_its_start_to_its_end(server: Shoald, visit: Visit,
     expect(published).to_contain_text("The collection now has 2 points.")
     button(page, f"Publish again to {place}").click()
     agree(page, "Publish")
-    expect(published).not_to_contain_text("now has")
+    expect(published).not_to_contain_text("The collection")
+    store(server, "handbook", {"b.md": "Petrol is sold there."})
+    come_back(page)
+    expect(published).to_contain_text(CHANGED)
 
     button(page, "Attach").click()
     page.get_by_label("Name").fill("served")
@@ -399,6 +462,9 @@ def test_a_publication_from_its_start_to_its_end(server: Shoald, visit: Visit,
     agree(page, "Attach")
     follow(page, "served", "Documents")
     expect(names(page)).to_have_text(["a.md", "b.md"])
+    expect(page.get_by_text("can only be read")).to_be_visible()
+    expect(page.locator("main").get_by_role("button", name=re.compile("Delete|Choose"))
+           ).to_have_count(0)
     follow(page, "Operate", "Publications")
     expect(row(page, "Detach served")).to_contain_text("Served")
     button(page, "Detach served").click()
@@ -407,3 +473,23 @@ def test_a_publication_from_its_start_to_its_end(server: Shoald, visit: Visit,
     agree(page, "Withdraw")
     expect(row(page, str(place))).to_have_count(0)
     assert not (place / "shoal.head").exists()
+
+
+def test_publishing_asks_about_all_that_needs_force(server: Shoald, visit: Visit,
+                                                    root: pathlib.Path) -> None:
+    operate(server, "PUT", API + "filed", {"embedder": "none", "local_only": True})
+    operate(server, "PUT", API + "filed/files/page.html", b"<p>Words.</p>")
+    place = root / "www/filed"
+    page = visit(server, "collection=filed&screen=operate&tab=publications")
+    button(page, "Publish").click()
+    page.get_by_label("Address").fill(str(place))
+    question = page.get_by_role("dialog", name="Publish it all the same?")
+    confirm(page, "Publish")
+    expect(question.locator(".notice")).to_contain_text(
+        ["local_only", "original file or the local path of 1 document"])
+    button(question, "Cancel").click()
+    expect(page.get_by_role("alert")).to_have_text("Nothing was published.")
+    assert not place.exists()
+    confirm(page, "Publish")
+    agree(page, "Publish all the same")
+    assert (place / "shoal.head").exists()

@@ -147,7 +147,7 @@ def test_an_address_opens_ask_on_its_collection_and_loses_its_key(server: Shoald
     expect(page.get_by_role("heading", name="Ask notes")).to_be_visible()
     assert page.url.endswith("/dashboard?collection=notes")
     page.goto("/dashboard?collection=nowhere")
-    expect(page.get_by_text("`nowhere` doesn't exist")).to_be_visible()
+    expect(page.get_by_text("nowhere doesn't exist").locator("code")).to_have_text("nowhere")
 
 
 def test_an_empty_open_server_says_what_to_do(tmp_path: pathlib.Path, visit: Visit) -> None:
@@ -548,7 +548,7 @@ def test_a_node_that_is_away_shows_and_so_do_missing_results(tmp_path: pathlib.P
         b.kill()
         expect(page.locator(".node", has_text=b.nng)).to_contain_text("away")
         page.goto("/dashboard?collection=books&screen=search&tab=map")
-        expect(page.get_by_text(re.compile(r"shard \d+ of `books` did not answer"))).to_be_visible()
+        expect(page.get_by_text(re.compile(r"shard \d+ of books did not answer"))).to_be_visible()
         page.get_by_role("link", name="Accept a partial result").click()
         expect(page.get_by_text("Near points are similar")).to_be_visible()
         expect(page.get_by_text("Some shards did not answer")).to_be_visible()
