@@ -12,7 +12,6 @@ set(CPACK_PACKAGE_CONTACT "$ENV{SHOAL_MAINTAINER}")
 set(CPACK_PACKAGE_VENDOR Shoal)
 set(CPACK_DEBIAN_FILE_NAME DEB-DEFAULT)
 set(CPACK_DEBIAN_PACKAGE_PRIORITY optional)
-set(CPACK_DEBIAN_PACKAGE_CONTROL_STRICT_PERMISSION ON)
 set(CPACK_DEBIAN_COMPRESSION_TYPE gzip)
 if(DEFINED ENV{DEB_HOST_ARCH})
     set(CPACK_DEBIAN_PACKAGE_ARCHITECTURE "$ENV{DEB_HOST_ARCH}")
@@ -31,7 +30,7 @@ The package has the server as a service of systemd, the command line, and the
 C library with the engine.")
 elseif("$ENV{SHOAL_PACKAGE}" STREQUAL "shoal-core")
     set(other shoal)
-    set(CPACK_DEBIAN_PACKAGE_CONTROL_EXTRA "${files}/core/preinst")
+    set(scripts "${files}/core/preinst")
     set(CPACK_PACKAGE_DESCRIPTION_SUMMARY "distributed vector database")
     set(CPACK_PACKAGE_DESCRIPTION
         "Shoal stores vectors with their payloads and finds the nearest ones, with
@@ -52,15 +51,22 @@ if(DEFINED other)
         list(APPEND CPACK_DEBIAN_PACKAGE_SHLIBDEPS_PRIVATE_DIRS
             "$ENV{SHOAL_SYSROOT}/usr/lib/$ENV{SHOAL_CROSS}")
     endif()
+    set(control "$ENV{SHOAL_ROOT}.control")
     # CPack's own list would offer the carried libraries to other packages, too.
-    set(shlibs "$ENV{SHOAL_ROOT}.control/shlibs")
     file(STRINGS "${CMAKE_CURRENT_LIST_DIR}/../../CMakeLists.txt" abi REGEX "^set\\(SHOAL_ABI ")
     string(REGEX MATCH "[0-9]+" abi "${abi}")
     set(package "$ENV{SHOAL_PACKAGE} (= $ENV{SHOAL_VERSION})")
-    file(WRITE "${shlibs}" "libshoal ${abi} ${package}\nlibshoal-embedded ${abi} ${package}\n")
+    file(WRITE "${control}/shlibs"
+        "libshoal ${abi} ${package}\nlibshoal-embedded ${abi} ${package}\n")
     set(CPACK_DEBIAN_PACKAGE_DEPENDS adduser)
-    list(APPEND CPACK_DEBIAN_PACKAGE_CONTROL_EXTRA "${files}/postinst" "${files}/prerm"
-        "${files}/postrm" "${files}/conffiles" "${files}/triggers" "${shlibs}")
+    # The modes are set here, because CPack's strict ones would make `triggers` executable.
+    set(readable OWNER_READ OWNER_WRITE GROUP_READ WORLD_READ)
+    file(COPY "${files}/conffiles" "${files}/triggers" DESTINATION "${control}"
+        FILE_PERMISSIONS ${readable})
+    file(COPY ${scripts} "${files}/postinst" "${files}/prerm" "${files}/postrm"
+        DESTINATION "${control}"
+        FILE_PERMISSIONS ${readable} OWNER_EXECUTE GROUP_EXECUTE WORLD_EXECUTE)
+    file(GLOB CPACK_DEBIAN_PACKAGE_CONTROL_EXTRA "${control}/*")
 elseif("$ENV{SHOAL_PACKAGE}" STREQUAL "shoal-models")
     set(CPACK_PACKAGE_DESCRIPTION_SUMMARY "language models for the Shoal vector database")
     set(CPACK_PACKAGE_DESCRIPTION
