@@ -3,9 +3,9 @@
 # line tells how long all will take.
 #
 #   demo.sh        starts three shoald processes on free ports, each with a replica of three shards.
-#                  It ingests the Debian Reference, asks as soon as the first chapter is in, limits
-#                  a tenant, and kills a process before the last question. Then it completes the
-#                  build, restarts the cluster and has the local language model write an answer.
+#                  It ingests two chapters of the Debian Reference, asks as soon as the first is in,
+#                  limits a tenant, and kills a process before the last question. Then it completes
+#                  the build, restarts the cluster and has the local language model write an answer.
 #                  With SHOALD_WRITER=off or little memory, the small model writes in its place.
 #                  It ends with 0 only if each step did what it shows.
 #   demo.sh run    the same cluster and corpus on the default ports, until Ctrl-C
@@ -23,8 +23,10 @@ SMALL_MODEL=smollm2-360m-instruct
 # A short chapter, and a question that it answers.
 FIRST_CHAPTER=ch03.en.html
 FIRST_QUESTION="Which service logs kernel and system messages?"
-SECOND_QUESTION="What does the command du report?"
-EVERYDAY_QUESTION="My disk is nearly full. Which command shows what takes up the space?"
+# The tutorial answers the other questions. All chapters would take many minutes to embed.
+SECOND_CHAPTER=ch01.en.html
+SECOND_QUESTION="What is a named pipe?"
+EVERYDAY_QUESTION="I typed cat on a binary file and my screen is garbled. How do I get it back?"
 LAST_QUESTION="What does umask do?"
 
 declare -A PIDS=()
@@ -170,16 +172,16 @@ kill_process() {
     unset "PIDS[$1]"
 }
 
-# The other chapters are read while the first question is answered.
+# The second chapter is read while the first question is answered.
 ingest_and_ask() {
     local begun=$SECONDS rest
     headline "Reading a chapter of $CORPUS (three shards; embedded on this machine)"
     shoal ingest --shards 3 "$COLLECTION" "$CORPUS/$FIRST_CHAPTER"
-    shoal ingest "$COLLECTION" "$CORPUS"/*.en.html >"$DATA/ingest.log" 2>&1 &
+    shoal ingest "$COLLECTION" "$CORPUS/$SECOND_CHAPTER" >"$DATA/ingest.log" 2>&1 &
     rest=$!
     ask "$FIRST_QUESTION" --effort quick
     plan_done answer $(((SECONDS - begun) * $(nproc)))
-    headline "The first answer, $SECONDS s after the start. Reading the other chapters"
+    headline "The first answer, $SECONDS s after the start. Reading the second chapter"
     wait "$rest" || die "the ingest failed: $(tail -n 3 "$DATA/ingest.log")"
     shoal status
     ask "$SECOND_QUESTION" --effort quick
