@@ -190,9 +190,10 @@ static bool is_log_at_hand(const struct catalog_map *m, const struct catalog_rec
     return strcmp(saved->kind, PROTECTION_PAGE_KIND) == 0 && protection_log_mark(m) != 0;
 }
 
-enum shoal_err catalog_restore_records(const struct catalog_restore *r, struct errbuf *why)
+/* SHOAL_ECONFLICT: a record that was missing has been set here meanwhile. */
+static enum shoal_err add_missing_records(const struct catalog_restore *r, struct name_list *kept,
+                                          struct errbuf *why)
 {
-    struct name_list kept = { .count = 0 };
     struct catalog_map *m = directory_map(r->directory);
     enum shoal_err rc = SHOAL_OK;
     for (size_t i = 0; i < r->saved->records_len && rc == SHOAL_OK; i++) {
@@ -212,13 +213,25 @@ enum shoal_err catalog_restore_records(const struct catalog_restore *r, struct e
                      ? rc
                      : record_put(r->directory, saved->kind, name, value, 0, r->deadline_ns, why);
         } else if (!slice_equal(now->value, saved->value)) {
-            name_list_add(&kept, saved->name);
+            name_list_add(kept, saved->name);
         }
         if (rc != SHOAL_OK) {
             (void)err_prefix(why, rc, "%s %s", saved->kind, saved->name);
         }
     }
     catalog_map_unref(m);
+    return rc;
+}
+
+enum shoal_err catalog_restore_records(const struct catalog_restore *r, struct errbuf *why)
+{
+    struct name_list kept = { .count = 0 };
+    enum shoal_err rc = add_missing_records(r, &kept, why);
+    while (rc == SHOAL_ECONFLICT) {
+        TRY(directory_confirm(r->directory, r->deadline_ns, why));
+        kept = (struct name_list){ .count = 0 };
+        rc = add_missing_records(r, &kept, why);
+    }
     backup_report_names(r->report, "these have other settings here, and keep them", &kept);
     return rc;
 }

@@ -187,6 +187,24 @@ def test_aliases_come_back_with_their_collection(tmp_path):
         assert not catalog.exists()
 
 
+def test_what_is_set_during_a_restore_stays_and_does_not_fail_it(tmp_path):
+    args = ["--backup-to", str(tmp_path / "store")]
+    models = [f"model-{i:03}" for i in range(300)]
+    with Shoald(tmp_path / "a", args=args) as a:
+        create(a, "c", 1)
+        for model in models:
+            a.ok("PUT", f"/v1/prices/{model}", {"input": 1})
+        a.ok("POST", "/v1/snapshots")
+    with Shoald(tmp_path / "b", args=args) as b, ThreadPoolExecutor() as pool:
+        restoring = pool.submit(restore, b)
+        while not b.ok("GET", "/v1/prices") and not restoring.done():
+            pass
+        b.ok("PUT", f"/v1/prices/{models[-1]}", {"input": 2})
+        restoring.result()
+        prices = {price["model"]: price["input"] for price in b.ok("GET", "/v1/prices")}
+        assert prices == dict.fromkeys(models, 1) | {models[-1]: 2}
+
+
 def scheduled(folder, name):
     return Shoald(folder / name, args=["--backup-to", folder / "store", "--backup-every", "100ms",
                                        "--backup-keep", "2"])
