@@ -84,7 +84,7 @@ def server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Shoald]:
 @pytest.fixture(scope="module")
 def browser() -> Iterator[Browser]:
     with sync_playwright() as playwright:
-        program = need_program("chromium", "google-chrome")
+        program = need_program("chromium-headless-shell", "chromium", "google-chrome")
         launched = playwright.chromium.launch(executable_path=program)
         yield launched
         launched.close()

@@ -12,29 +12,20 @@ import time
 from collections.abc import Iterator
 
 import pytest
+import test_screens
 from console_steps import button, settle
 from issuer import Issuer
-from needs import need_program
-from playwright.sync_api import Browser, Page, expect, sync_playwright
+from playwright.sync_api import Browser, Page, expect
 from shoald import Shoald, scaled, until
+
+browser = test_screens.browser
 
 OPERATOR = {"api-key": "operators-key"}
 ARGS = ["--api-key", OPERATOR["api-key"], "--oidc-client-id", "console"]
 VECTORS = {"vectors": {"size": 1, "distance": "Dot"}}
 OFFER = "Continue with single sign-on"
-OFFLINE = ["--disable-gpu", "--disable-quic", "--no-first-run", "--disable-background-networking",
-           "--disable-component-update", "--disable-sync"]
 
 expect.set_options(timeout=scaled(30_000))
-
-
-@pytest.fixture(scope="module")
-def browser() -> Iterator[Browser]:
-    with sync_playwright() as playwright:
-        program = need_program("chromium", "google-chrome")
-        launched = playwright.chromium.launch(executable_path=program, args=OFFLINE)
-        yield launched
-        launched.close()
 
 
 @pytest.fixture
