@@ -150,7 +150,7 @@ let_the_model_write() {
         let_the_small_model_write
         return
     fi
-    ask "$EVERYDAY_QUESTION" --effort thorough
+    ask "$EVERYDAY_QUESTION" --effort thorough --timeout 30m # An old CPU needs many minutes.
     grep -q "written by $WRITER" "$DATA/answer.txt" || die "the language model did not write"
 }
 
