@@ -24,7 +24,7 @@
 static const char *const distances[] = { "Cosine", "Dot", "Euclid", "Manhattan" };
 static const char *const datatypes[] = { "float32", "float16", "uint8" };
 
-static thread_local struct shoal_error last_error = { .cause = "" };
+static _Thread_local struct shoal_error last_error = { .cause = "" };
 
 struct shoal_error shoal_last_error(void)
 {

@@ -47,6 +47,11 @@ target_compile_options(shoal_flags INTERFACE
 target_compile_definitions(shoal_flags INTERFACE
     _GNU_SOURCE "SHOAL_VERSION=\"${PROJECT_VERSION}\"")
 target_include_directories(shoal_flags INTERFACE "${PROJECT_SOURCE_DIR}")
+# Debian's cross compiler for ARM lacks these keywords of C23, and takes `= {}` for an extension.
+if(CMAKE_C_COMPILER_ID STREQUAL "GNU" AND CMAKE_C_COMPILER_VERSION VERSION_LESS 13)
+    set(_c23 -Dconstexpr=const "-Dnullptr=((void *)0)" -Dstatic_assert=_Static_assert -Wno-pedantic)
+    target_compile_options(shoal_flags INTERFACE "$<$<COMPILE_LANGUAGE:C>:${_c23}>")
+endif()
 if(SHOAL_WERROR)
     target_compile_options(shoal_flags INTERFACE -Werror)
 elseif(NOT CMAKE_BUILD_TYPE STREQUAL "Debug" AND CMAKE_C_COMPILER_ID STREQUAL "GNU")

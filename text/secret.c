@@ -175,7 +175,7 @@ static bool is_password(struct slice value, bool is_variable)
 /* --- settings --------------------------------------------------------------------------------- */
 
 /* What the name of a setting or a column says of its value. */
-enum meaning : uint8_t {
+enum meaning {
     MEANS_NOTHING,
     MEANS_ACCOUNT,
     MEANS_PASSWORD,

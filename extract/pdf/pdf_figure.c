@@ -7,7 +7,8 @@
 
 #include <stdlib.h>
 
-static constexpr size_t FIGURES_MAX = 64; /* of a page; further ones are read as text */
+#define FIGURES_MAX 64U /* of a page; further ones are read as text */
+
 static constexpr size_t TICKS_MAX = 512;  /* of a page */
 static constexpr size_t LABELS_MIN = 4;   /* Fewer do no harm as lines. */
 static constexpr size_t LABEL_BYTES = 45; /* A longer line is prose. */

@@ -467,7 +467,7 @@ static const struct backup_store_ops ops = {
 };
 
 /* s3_config_read takes a function without an argument of ours. */
-static thread_local const struct backup_store_config *opening;
+static _Thread_local const struct backup_store_config *opening;
 
 static char *variable_of_opening(const char *name)
 {

@@ -425,7 +425,7 @@ static enum shoal_err take_present(struct publications *p, const struct publicat
     return SHOAL_OK;
 }
 
-static thread_local struct publication_pins *thread_pins;
+static _Thread_local struct publication_pins *thread_pins;
 
 void publication_pins_begin(struct publication_pins *pins)
 {

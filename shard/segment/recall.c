@@ -313,11 +313,12 @@ static float share_at(const uint16_t *found, size_t step)
 
 float recall_greatest(const struct recall_curve *c, uint32_t k)
 {
-    float greatest = 0;
-    for (size_t step = 0; step < RECALL_STEPS; step++) {
-        greatest = fmaxf(greatest, share_at(c->found[depth_for(k)], step));
+    const uint16_t *found = c->found[depth_for(k)];
+    size_t best = 0;
+    for (size_t step = 1; step < RECALL_STEPS; step++) {
+        best = found[step] > found[best] ? step : best;
     }
-    return greatest;
+    return share_at(found, best);
 }
 
 float recall_found_with(enum index_kind kind, const struct recall_curve *c, uint32_t k,

@@ -4,8 +4,8 @@
 
 #include <stddef.h>
 
-static thread_local struct progress line; /* It has no clock while nothing is shown. */
-static thread_local bool (*cancels)(void *arg);
+static _Thread_local struct progress line; /* It has no clock while nothing is shown. */
+static _Thread_local bool (*cancels)(void *arg);
 
 bool download_line_show(void *arg, const char *state)
 {
