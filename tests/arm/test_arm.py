@@ -9,7 +9,7 @@ import pytest
 from hub import tiny_llama
 from python_package import NOTES, PYTHON_VERSION, ROOT, run
 from shoald import ALL_ROLES, BIN, Shoald, link_models
-from test_earlier import ARCHIVES, check_answers
+from test_earlier import ARCHIVES, UNERASED, check_answers
 from test_files import pdf
 from test_signed_models import pull
 
@@ -56,10 +56,10 @@ def test_data_goes_from_x86_to_arm_and_back(usr, tmp_path, page):
     run("tar", "-xf", ARCHIVES[-1], "--no-same-owner", "-C", tmp_path)
     env = {"QEMU_SET_ENV": f"LD_PRELOAD={BUILD}/page_size.so,TEST_PAGE_BYTES={page}"}
     points = [{"id": i, "vector": [i, -i], "payload": {"größe": "é" * i}} for i in range(1, 200)]
-    with Shoald(tmp_path / "data") as x86:
+    with Shoald(tmp_path / "data", args=UNERASED) as x86:
         x86.ok("PUT", "/collections/old", {"vectors": {"size": 2, "distance": "Dot"}})
         x86.ok("PUT", "/collections/old/points?wait=true", {"points": points})
-    with on_arm(usr, tmp_path / "data", env=env) as arm:
+    with on_arm(usr, tmp_path / "data", args=UNERASED, env=env) as arm:
         assert arm.ok("GET", "/collections/old/points/199") == points[-1]
         arm.ok("DELETE", "/collections/old")
         check_answers(arm, tmp_path)
@@ -68,7 +68,7 @@ def test_data_goes_from_x86_to_arm_and_back(usr, tmp_path, page):
     # LMDB's first page has the size of its pages at byte 40.
     newest = max(tmp_path.glob("data/shards/*/state.mdb"), key=lambda file: int(file.parent.name))
     assert int.from_bytes(newest.read_bytes()[40:44], "little") == min(page, 32768)
-    with Shoald(tmp_path / "data") as x86:
+    with Shoald(tmp_path / "data", args=UNERASED) as x86:
         x86.ok("POST", "/v1/collections/new/verify")
         assert x86.ok("GET", "/collections/new/points/199") == points[-1]
         x86.ok("DELETE", "/collections/new")
