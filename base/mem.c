@@ -104,8 +104,10 @@ void *mem_sparse(size_t size)
 void *mem_sparse_calloc(size_t n, size_t size)
 {
     size_t total;
-    const bool is_large = size_mul(n, size, &total) && total >= MEM_CACHE_BLOCK_MIN;
-    return is_large ? with_zeros(malloc(total), total) : calloc(n, size);
+    if (!size_mul(n, size, &total)) {
+        return NULL;
+    }
+    return total >= MEM_CACHE_BLOCK_MIN ? with_zeros(malloc(total), total) : calloc(n, size);
 }
 
 void *mem_array(size_t n, size_t size)
