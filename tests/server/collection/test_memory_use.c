@@ -139,6 +139,9 @@ static void test_mapped_files_do_not_count_and_the_heap_does(void **state)
     char dir[256];
     char path[300];
     (void)state;
+#ifdef __SANITIZE_THREAD__
+    skip(); /* Its own memory is beyond any limit on data. */
+#endif
     assert_int_equal(test_dir_make(dir, sizeof(dir)), 0);
     (void)snprintf(path, sizeof(path), "%s/segment", dir);
     const int fd = open(path, O_RDWR | O_CREAT, 0600);
